@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use schema::hash::FastMap;
-use schema::{Cmid, Event};
+use schema::{Cmid, Event, EventBody};
 
 use crate::journal::weight;
 use crate::routing::directory::shrink_if_sparse;
@@ -32,12 +32,30 @@ struct Evicted {
     at: u64,
 }
 
+/// What the rules for imports need to know of an event that is only indexed. Most events have none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Note {
+    Imported,
+    Edit { target: u64 },
+}
+
+impl Note {
+    fn of(event: &Event) -> Option<Self> {
+        match event.body {
+            EventBody::Edit { target, .. } => Some(Self::Edit { target }),
+            _ => event.origin().is_some().then_some(Self::Imported),
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 pub struct Recent {
     /// Invariant: contiguous seqs.
     events: VecDeque<Arc<Event>>,
     /// Invariant: contiguous, and directly before `events`.
     evicted: VecDeque<Evicted>,
+    /// The notes of `evicted`, ordered by seq.
+    notes: VecDeque<(u64, Note)>,
     /// Covers `events` and `evicted`.
     by_cmid: FastMap<Cmid, u64>,
     /// The seq of the newest event, retained or evicted.
@@ -46,14 +64,42 @@ pub struct Recent {
 }
 
 impl Recent {
-    /// An index without events. `cmids` are those of the events up to `head`, oldest first.
-    pub fn from_cmids(cmids: &[Cmid], head: u64, at: u64) -> Self {
+    /// Undoes `drop_events`, except for the events themselves. `cmids` are those of the events up to `head`, oldest first.
+    pub fn restore_index(&mut self, cmids: &[Cmid], head: u64, at: u64) {
         let first = head + 1 - cmids.len() as u64;
-        let evicted = cmids.iter().map(|&cmid| Evicted { cmid, at }).collect();
-        Self { evicted, by_cmid: cmids.iter().copied().zip(first..).collect(), head, ..Self::default() }
+        self.evicted = cmids.iter().map(|&cmid| Evicted { cmid, at }).collect();
+        self.by_cmid = cmids.iter().copied().zip(first..).collect();
+        self.head = head;
     }
 
-    pub fn newest_cmids(&self) -> Box<[Cmid]> {
+    /// Keeps only the notes of the newest events, and returns their cmids.
+    pub fn drop_events(&mut self) -> Box<[Cmid]> {
+        let cmids = self.newest_cmids();
+        let last_forgotten = self.head - cmids.len() as u64;
+        let retained = self.events.iter().filter_map(|event| Some((event.seq, Note::of(event)?)));
+        let mut notes: VecDeque<_> = self.notes.iter().copied().chain(retained).filter(|(seq, _)| *seq > last_forgotten).collect();
+        notes.shrink_to_fit();
+        *self = Self { notes, ..Self::default() };
+        cmids
+    }
+
+    /// False only if the index covers every event after `as_of`, and none of them edits `target`.
+    pub fn may_have_edit(&self, target: u64, as_of: u64) -> bool {
+        let edit = Note::Edit { target };
+        self.head - self.indexed_count() as u64 > as_of
+            || self.events.iter().rev().take_while(|event| event.seq > as_of).any(|event| Note::of(event) == Some(edit))
+            || self.notes.iter().rev().take_while(|(seq, _)| *seq > as_of).any(|(_, note)| *note == edit)
+    }
+
+    /// The seq and cmid of each indexed event that was imported, newest first.
+    pub fn imported(&self) -> impl Iterator<Item = (u64, Cmid)> {
+        let first = self.head + 1 - self.indexed_count() as u64;
+        let retained = self.events.iter().rev().filter(|event| event.origin().is_some()).map(|event| (event.seq, event.cmid));
+        let evicted = self.notes.iter().rev().filter(|(_, note)| *note == Note::Imported);
+        retained.chain(evicted.map(move |&(seq, _)| (seq, self.evicted[(seq - first) as usize].cmid)))
+    }
+
+    fn newest_cmids(&self) -> Box<[Cmid]> {
         let cmids = self.evicted.iter().map(|evicted| evicted.cmid).chain(self.events.iter().map(|event| event.cmid));
         cmids.skip(self.indexed_count().saturating_sub(DORMANT_CMIDS)).collect()
     }
@@ -96,6 +142,7 @@ impl Recent {
             + self.events.len() * size_of::<Event>()
             + self.events.capacity() * size_of::<Arc<Event>>()
             + self.evicted.capacity() * size_of::<Evicted>()
+            + self.notes.capacity() * size_of::<(u64, Note)>()
             + self.by_cmid.capacity() * size_of::<(Cmid, u64)>()
     }
 
@@ -112,6 +159,7 @@ impl Recent {
             let seq = self.indexed_first().expect("an event remains");
             let oldest = self.evicted.pop_front().expect("the queue is not empty");
             self.unindex(oldest.cmid, seq);
+            self.notes.pop_front_if(|(noted, _)| *noted == seq);
         }
     }
 
@@ -122,6 +170,7 @@ impl Recent {
             return self.unindex(event.cmid, event.seq);
         }
         self.evicted.push_back(Evicted { cmid: event.cmid, at: event.at });
+        self.notes.extend(Note::of(&event).map(|note| (event.seq, note)));
     }
 
     fn unindex(&mut self, cmid: Cmid, seq: u64) {
@@ -157,5 +206,42 @@ impl Recent {
     /// The oldest retained seq. All events from it to the head are retained.
     pub fn first(&self) -> Option<u64> {
         self.events.front().map(|e| e.seq)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use schema::event::{Message, Origin};
+    use schema::{RoomId, UserId};
+    use uuid::Uuid;
+
+    use super::*;
+
+    fn event(seq: u64) -> Arc<Event> {
+        let body = match seq {
+            10 | 90 => EventBody::Message(Message { origin: Some(Origin { at: 1, thread: None }), ..Default::default() }),
+            95 => EventBody::Edit { target: 90, text: String::new() },
+            _ => EventBody::Message(Message::default()),
+        };
+        let cmid = Cmid(Uuid::from_u128(seq.into()));
+        Arc::new(Event { room: RoomId::default(), seq, ordinal: seq, at: seq, user: UserId::default(), cmid, body })
+    }
+
+    #[test]
+    fn a_dormant_room_tells_an_import_what_a_reloaded_one_does() {
+        let (mut dormant, mut reloaded) = (Recent::default(), Recent::default());
+        (1..=100).for_each(|seq| dormant.push(event(seq), seq, false));
+        (37..=100).for_each(|seq| reloaded.push(event(seq), seq, false));
+        for _ in 0..2 {
+            let cmids = dormant.drop_events();
+            dormant.restore_index(&cmids, 100, 100);
+            for recent in [&dormant, &reloaded] {
+                assert_eq!(recent.imported().collect::<Vec<_>>(), [(90, event(90).cmid)]);
+                let answers = [(90, 94), (90, 95), (10, 36), (10, 35)].map(|(target, as_of)| recent.may_have_edit(target, as_of));
+                assert_eq!(answers, [true, false, false, true]);
+            }
+        }
+        (101..=170).for_each(|seq| dormant.push(event(seq), seq, false));
+        assert!(dormant.notes.is_empty());
     }
 }

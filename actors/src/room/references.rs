@@ -37,10 +37,7 @@ pub fn resolve_references(act: &mut RoomCommand, mut seq_of: impl FnMut(u64) -> 
     is_resolved
 }
 
-/// Resolves references to the messages that the room has in memory, admitted or applied.
+/// Resolves references to the messages that the room has indexed, admitted or applied.
 pub(super) fn resolve(state: &State, act: &mut RoomCommand) {
-    resolve_references(act, |reference| {
-        let mut newest_first = (1..=state.head).rev().map_while(|seq| state.recent(seq));
-        newest_first.find(|event| reference_to(event.cmid) == reference && event.origin().is_some()).map(|event| event.seq)
-    });
+    resolve_references(act, |reference| state.imported().find(|(_, cmid)| reference_to(*cmid) == reference).map(|(seq, _)| seq));
 }

@@ -189,9 +189,7 @@ impl Evaluation<'_> {
         self.require_import_target(target)?;
         encryption::check(self.state, None)?;
         validate::text(text)?;
-        let is_unrelated =
-            |seq| self.state.recent(seq).is_some_and(|event| !matches!(event.body, EventBody::Edit { target: t, .. } if t == target));
-        require((as_of.saturating_add(1)..=self.state.head).all(is_unrelated), "the message may have changed; run the import again")?;
+        require(!self.state.may_have_edit(target, as_of), "the message may have changed; run the import again")?;
         Ok(EventBody::Edit { target, text: text.to_owned() })
     }
 

@@ -69,6 +69,12 @@ impl State {
     pub(super) fn indexed_first(&self) -> Option<u64> {
         self.recent.indexed_first()
     }
+    pub(super) fn may_have_edit(&self, target: u64, as_of: u64) -> bool {
+        as_of < self.head && (self.indexed_first().is_none() || self.recent.may_have_edit(target, as_of))
+    }
+    pub(super) fn imported(&self) -> impl Iterator<Item = (u64, Cmid)> {
+        self.recent.imported()
+    }
     /// Whether an earlier reaction proves that `seq` is an undeleted message, so that an audience's reactions to it need one read in all.
     pub(super) fn is_reaction_target(&self, seq: u64) -> bool {
         seq > self.floor && self.reaction_targets.contains(&seq)
@@ -140,10 +146,10 @@ impl State {
         self.deleted = HashSet::new();
         self.reaction_targets = HashSet::new();
         self.members.prune_former_members();
-        std::mem::take(&mut self.recent).newest_cmids()
+        self.recent.drop_events()
     }
     pub(super) fn restore_index(&mut self, cmids: &[Cmid]) {
-        self.recent = Recent::from_cmids(cmids, self.head, self.at);
+        self.recent.restore_index(cmids, self.head, self.at);
     }
     pub(super) fn memory_bytes(&self) -> usize {
         self.recent.memory_bytes() + self.members.memory_bytes() + self.settings.name.len() + self.settings.topic.len()
