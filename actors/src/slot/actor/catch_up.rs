@@ -121,6 +121,17 @@ impl State {
     }
 }
 
+/// Nobody joins the tasks, so after a panic their rooms would stay unchecked for ever.
+impl Drop for Checker {
+    fn drop(&mut self) {
+        if std::thread::panicking()
+            && let Some(shared) = self.shared.upgrade()
+        {
+            shared.fail();
+        }
+    }
+}
+
 impl Checker {
     /// The `recent` rooms have events in the tail, so their heads are known without the scan.
     async fn check_all(self, recent: Vec<RoomId>, quiet: Vec<RoomId>) {

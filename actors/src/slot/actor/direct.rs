@@ -59,6 +59,11 @@ impl SharedState {
         self.begin(locked).ok_or("an update of the slot's state was interrupted")
     }
 
+    /// Stops the actor as an interrupted update does, so that it is restarted.
+    pub(super) fn fail(&self) {
+        self.actor.kill();
+    }
+
     fn try_lock(&self) -> Option<Update<'_>> {
         self.begin(self.locked.try_lock().ok()?)
     }
