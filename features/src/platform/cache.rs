@@ -94,13 +94,15 @@ pub struct Cache<S: Source> {
     host: Host,
     source: S,
     entries: memory::Cache<Uuid, Arc<Entry<S::Value>>>,
+    /// Counts the erasures, each before its scan.
+    erasures: AtomicU64,
 }
 
 impl<S: Source> Cache<S> {
     pub fn new(host: Host, source: S) -> Arc<Self> {
         let changes = host.subscribe(S::TOPIC);
         let entries = memory::Cache::new(S::BOUNDS, |_, entry: &Arc<Entry<S::Value>>| entry.bytes);
-        let cache = Arc::new(Self { host, source, entries });
+        let cache = Arc::new(Self { host, source, entries, erasures: AtomicU64::new(0) });
         crate::task::spawn(Self::evict_changed(Arc::downgrade(&cache), changes));
         crate::task::spawn(Self::keep_revalidating(Arc::downgrade(&cache), cache.host.revalidations()));
         cache
@@ -160,7 +162,10 @@ impl<S: Source> Cache<S> {
             Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at, tried_at, retry_after_ms, attempts: AtomicU32::new(0), used_at }))
         };
         let entries = self.entries.entries();
-        Ok(load_once(&*entries, key, load).await?.value.load_full())
+        let erasures = self.erasures.load(Ordering::SeqCst);
+        let entry = load_once(&*entries, key, load).await?;
+        self.evict_if_erased_since(key, erasures);
+        Ok(entry.value.load_full())
     }
 
     /// Bypasses the cache.
@@ -181,8 +186,16 @@ impl<S: Source> Cache<S> {
     /// Returns false if the notice is not from `erase`.
     fn apply_erasure(&self, notice: &str) -> bool {
         let Some(Ok(user)) = notice.strip_prefix(ERASED_PREFIX).map(Uuid::try_parse) else { return false };
+        self.erasures.fetch_add(1, Ordering::SeqCst);
         self.entries.entries().retain(|_, entry| !S::has_data_of(&entry.value.load(), UserId(user)));
         true
+    }
+
+    /// An erasure's scan misses a value that is still being read. Called after the value is stored, so that one of the two evicts it.
+    fn evict_if_erased_since(&self, key: Uuid, erasures: u64) {
+        if self.erasures.load(Ordering::SeqCst) != erasures {
+            self.entries.remove(&key);
+        }
     }
 
     /// Makes every node apply the change in place, so that nobody waits for a reload.
@@ -207,7 +220,9 @@ impl<S: Source> Cache<S> {
     }
 
     async fn reload(&self, key: Uuid, entry: &Entry<S::Value>, now: u64) -> Result<(), Error> {
+        let erasures = self.erasures.load(Ordering::SeqCst);
         entry.value.store(Arc::new(self.read(key).await?));
+        self.evict_if_erased_since(key, erasures);
         entry.loaded_at.store(now, Ordering::Relaxed);
         entry.attempts.store(0, Ordering::Relaxed);
         Ok(())
@@ -326,6 +341,31 @@ impl<K: Eq + Hash, V: Clone> Expiring<K, V> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    struct Slow;
+
+    impl Source for Slow {
+        type Value = ();
+        const TOPIC: &'static str = "slow";
+        const RELOAD_AFTER_MS: u64 = 60_000;
+
+        async fn load(&self, _host: &Host, _key: Uuid) -> Result<(), Error> {
+            tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
+            Ok(())
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_load_that_spans_an_erasure_is_not_cached() {
+        let store = Arc::new(store::SimStore::default());
+        let host = Host::new(actors::Node::start(actors::Config::default(), store.clone(), store, Vec::new()).await.unwrap());
+        let cache = Cache::new(host, Slow);
+        let (loaded, ()) = futures_util::future::join(cache.get(Uuid::nil()), async { cache.erase(UserId::default()) }).await;
+        loaded.unwrap();
+        assert!(cache.peek(Uuid::nil(), now_ms()).is_none());
+        cache.get(Uuid::nil()).await.unwrap();
+        assert!(cache.peek(Uuid::nil(), now_ms()).is_some());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_entry_expires_counted_from_its_read() {
