@@ -39,6 +39,10 @@ impl HeadCache {
     pub fn generation(&self) -> u64 {
         self.generation
     }
+    /// Ignores the results of the lookups that are in progress.
+    pub(super) fn ignore_lookups(&mut self) {
+        self.generation += 1;
+    }
     /// Caches a head from the store. Ignores it if entries were evicted since `generation`, because it may then be stale.
     pub fn insert_loaded(&mut self, room: RoomId, head: u64, generation: u64) {
         if generation == self.generation {

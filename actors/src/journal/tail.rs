@@ -200,6 +200,14 @@ impl Tail {
             known_rooms.update(room, ticket.tenure, change);
         }
     }
+    /// Forgets one room, and the reads that are in progress. The tenure continues, so dormant rooms stay.
+    pub(crate) fn forget_known(&self, room: RoomId) {
+        let mut inner = self.inner.write();
+        inner.heads.ignore_lookups();
+        if let Some(known_rooms) = self.known_rooms.get() {
+            known_rooms.remove(room);
+        }
+    }
     /// Starts a new tenure, because the room's rows have changed without an event.
     pub(crate) fn forget(&self, room: RoomId) {
         let mut inner = self.inner.write();

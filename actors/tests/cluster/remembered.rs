@@ -132,6 +132,16 @@ async fn a_connect_sees_the_messages_that_expired_in_a_remembered_room() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_connect_sees_a_range_that_expired_without_an_event() {
+    let fixture = Fixture::new(1).await;
+    let (node, room) = (fixture.cluster.node(1), fixture.rooms[0]);
+    let expired = ExpiredRanges { room, ranges: vec![ExpiredRange { after: 1, after_ordinal: 0, seq: 2, ordinal: 1 }] };
+    fixture.cluster.store.put_many(vec![Write::put(&expired, 1)]).await.unwrap();
+    node.node.reader().forget_expired_ranges(room);
+    assert_eq!(node.attach(fixture.bob, 1, Vec::new()).await.rooms[0].read_ordinal, 1);
+}
+
 /// The former owner hears nothing of the changes.
 #[tokio::test(start_paused = true)]
 async fn a_returning_owner_uses_nothing_from_its_earlier_tenure() {

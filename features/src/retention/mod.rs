@@ -7,6 +7,7 @@ mod backfill;
 mod floor;
 mod floor_jobs;
 mod misdated;
+mod owner;
 mod plan;
 mod purge;
 mod sweep;
@@ -62,6 +63,8 @@ impl Retention {
 
     /// Deletes expired messages until the future is dropped.
     pub async fn work(self) {
+        let owner = std::sync::Arc::new(owner::Owner(self.clone()));
+        self.host.serve(&owner);
         tokio::join!(jobs::run(self.queue.clone(), self.clone()), self.run_floor_jobs(), self.backfill());
     }
 

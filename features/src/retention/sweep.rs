@@ -13,6 +13,7 @@ use store::{Expect, Put, Range, RecordsExt, Write};
 use tokio::time::Instant;
 
 use super::floor_jobs::FloorTask;
+use super::owner::Changed;
 use super::wake::RECHECK_MS;
 use super::{PAGE_EVENTS, Retention, Task, floor, misdated, plan};
 use crate::jobs::{Handler, Job};
@@ -76,7 +77,9 @@ impl Retention {
         }
         // An outdated table would send the notice to a former owner. A node that takes over after the barrier reads the new policy.
         self.host.read_barrier(room).await?;
+        // An owner of release 0.5.0 knows only the notice.
         self.announce_policy(room);
+        self.tell_owner(room, Changed::Policy).await?;
         self.sweep(room).await?;
         Ok(self.schedule(self.host.steady_ms() + RECHECK_MS, Task::Sweep(room)).await?)
     }
@@ -196,6 +199,8 @@ impl Retention {
             self.delete_range(room, from, to.min(from + PAGE_EVENTS - 1)).await?;
             from += PAGE_EVENTS;
         }
+        // A range whose messages were all deleted before commits no event.
+        self.tell_owner(room, Changed::ExpiredRanges).await?;
         self.host.signal_room(room, EXPIRED_SIGNAL, serde_json::to_string(&row.expired)?);
         Ok(())
     }

@@ -166,6 +166,19 @@ fn an_owner_that_missed_a_new_timer_finds_it_after_a_revalidation_or_in_a_new_te
 }
 
 #[test]
+fn an_owner_that_missed_a_new_timer_confirms_it_to_the_job() {
+    let world = World::start();
+    world.start_feed();
+    world.post();
+    world.store_timer(3_600, 0);
+    let (room, service, data) = (world.room, "retention.changed".to_owned(), r#""policy""#.to_owned());
+    let request = schema::peer::RoomRpc { room, user: schema::UserId::SYSTEM, from_client: false, service, data };
+    assert!(world.node().runtime.block_on(world.node().node.rpc(request)).is_ok());
+    world.post();
+    assert_eq!(world.jobs().len(), 1);
+}
+
+#[test]
 fn the_next_message_replaces_a_lost_sweep_with_one_for_the_oldest_message() {
     let world = World::start();
     let timers = vec![MessageTimer { seconds: 3_600, after: 1, cursor: 1, ..MessageTimer::default() }];
