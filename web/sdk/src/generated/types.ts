@@ -3708,6 +3708,7 @@ export interface Tokens {
   user: UserId;
   login: LoginId;
   access: string;
+  /** When to refresh `access`. It is random, from 480 to the token's lifetime of 600, so that clients do not refresh together. */
   expires_in_s: number;
   refresh?: string;
 }
