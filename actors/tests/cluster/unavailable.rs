@@ -148,6 +148,7 @@ async fn hello_succeeds_while_a_remote_room_has_an_unreadable_summary() {
     for (key, stamp) in [(summary, RoomSummary::stamp_at(1) + 1), (SettingsRow::key_of(room), 2)] {
         cluster.store.put_many(vec![Write { key, stamp, value: Some("garbage".into()) }]).await.unwrap();
     }
+    cluster.node(3).node.reader().forget_room(room);
     let (ready, following) = hello(&cluster, ada, 1, Vec::new()).await;
     assert_eq!((head_in(&ready, healthy), head_in(&ready, room)), (Some(1), Some(0)));
     assert_eq!(following, [ServerEvent::Behind(Behind { room, head: 0 })]);
