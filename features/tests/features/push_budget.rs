@@ -318,7 +318,8 @@ fn held_pushes_cost_nothing_until_their_user_leaves() {
     seqs.iter().for_each(|seq| world.until_status(BOB, room, *seq, PushStatus::Sent));
     let counts = world.counting.take();
     assert_eq!(counts.reads.iter().filter(|table| **table == Table::NotifyOutcomes).count(), MESSAGES, "none for the reader");
-    assert!(!counts.conditional.contains(&Table::Jobs));
+    let jobs = counts.conditional.iter().filter(|table| **table == Table::Jobs).count();
+    assert_eq!(jobs, 1, "the week's first outcome schedules the expiry of all, and no push has a job");
     assert_eq!(service.requests.load(SeqCst), MESSAGES);
 }
 
