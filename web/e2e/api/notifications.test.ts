@@ -1,7 +1,7 @@
 // Who is notified of what, through Web Push, and the reason that is given.
 // @module-tag quick
 
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { HubbubNode } from '../src/node';
 import { LOOPBACK, notificationsOf, subscribed, until } from '../src/notified';
@@ -173,7 +173,7 @@ test.concurrent('a hanging service delays no other, and a retry checks access ag
   const stuck = await post();
   await until(() => expect(ben.device.attempts.length).toBeGreaterThan(0));
   const next = await post(`<@${cy.id}>`);
-  await expect.poll(() => cy.device.seqs, { timeout: 50_000 }).toEqual([next]);
+  await vi.waitFor(() => expect(cy.device.seqs).toEqual([next]), { timeout: 50_000 });
   await ends(stuck, 'pending', 'mention');
   await api.ask('DELETE', `/v1/rooms/${workspace}/members/${ben.id}`, ann);
   broken.recover();
