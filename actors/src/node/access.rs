@@ -78,6 +78,12 @@ impl Node {
         self.services.ring.changed()
     }
 
+    /// By slot. A grant changes whenever the slot's owner does.
+    #[doc(hidden)]
+    pub fn slot_grants(&self) -> Vec<u64> {
+        self.services.ring.table().slots.iter().map(|slot| slot.grant).collect()
+    }
+
     /// Reads without a permission check.
     pub fn reader(&self) -> &Reader {
         &self.services.reader

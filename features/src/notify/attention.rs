@@ -85,6 +85,10 @@ impl AttentionCache {
         self.with_states(|states| states.clear());
     }
 
+    pub fn forget(&self, user: UserId) {
+        self.with_states(|states| states.remove(&user));
+    }
+
     fn merge(&self, user: UserId, state: AttentionState) {
         self.with_states(|states| {
             let merged = states.get(&user).map_or(state, |known| known.merge(state));

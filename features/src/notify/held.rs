@@ -75,6 +75,10 @@ impl Held {
         Some(user)
     }
 
+    pub fn users(&self) -> Vec<UserId> {
+        self.users.keys().copied().collect()
+    }
+
     /// Sorted by room and seq.
     pub fn messages(&self, user: UserId) -> Vec<HeldMessage> {
         self.users.get(&user).map(|recipient| recipient.messages.values().copied().collect()).unwrap_or_default()

@@ -144,6 +144,7 @@ impl Notifier {
         tasks.spawn(notifier.clone().consume().boxed());
         tasks.spawn(notifier.clone().receive_attention_notices(notifier.host.subscribe(relay::TOPIC)).boxed());
         tasks.spawn(notifier.clone().send_attention_notices().boxed());
+        tasks.spawn(notifier.clone().follow_moved_sessions().boxed());
         tasks.spawn(notifier.clone().run_holds().boxed());
         tasks.spawn(clear::run(notifier.clone()).boxed());
         tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())).boxed());

@@ -23,8 +23,10 @@ use crate::platform::cache::Expiring;
 pub const TOPIC: &str = "notify.attention";
 /// Following saves reads only while the follower has the user's profile.
 const FOLLOW_FOR: Duration = profiles::LIFETIME;
-/// A session's new owner knows no followers, so they repeat their requests while they hold pushes.
+/// A request may be lost, so followers repeat theirs while they hold pushes.
 const RENEW_AFTER: Duration = Duration::from_secs(60);
+/// Lets a new table reach the other nodes.
+const TABLE_DELAY: Duration = Duration::from_secs(1);
 /// Per user. The oldest follower makes way.
 const FOLLOWERS_MAX: usize = 64;
 /// Every active user reports once a minute, so the messages for a slot share a notice.
@@ -111,6 +113,30 @@ impl Notifier {
         self.relay.requested.insert((user, slot), (), Instant::now());
         let stamp = self.attention.get(user).map_or(0, |state| state.stamp);
         self.relay_to(self.host.session_slot(user), user, Message::Follow { slot, stamp });
+    }
+
+    /// A session's new owner knows no followers, and the last report may have gone to its predecessor.
+    pub(super) async fn follow_moved_sessions(self: Arc<Self>) {
+        let mut previous = self.host.slot_grants();
+        loop {
+            let moved = self.host.slots_moved();
+            let grants = self.host.slot_grants();
+            if grants == previous {
+                moved.await;
+                continue;
+            }
+            sleep(TABLE_DELAY).await;
+            self.relay.requested.clear();
+            let users = self.holds.held.lock().users();
+            for user in users {
+                let slot = usize::from(self.host.session_slot(user).0);
+                if grants[slot] != previous[slot] {
+                    self.attention.forget(user);
+                    self.holds.check_at(user, 0);
+                }
+            }
+            previous = grants;
+        }
     }
 
     fn relay_to(&self, slot: SlotId, user: UserId, message: Message) {

@@ -21,7 +21,7 @@ test('held pushes are sent once when their user leaves through another node, and
   onTestFinished(() => cluster.stop().finally(() => service.stop()));
   const api = new Api(cluster.urls[1]!);
   const author = await api.person('Ann');
-  // A slot that moves can repeat a push or lose a notice.
+  // A slot that moves can repeat a push.
   await untilBalanced(api, author);
   await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length).toBe(3);
   const users = await Promise.all(cluster.urls.map((url) => subscribed(url, service, 'Ben')));
@@ -53,7 +53,7 @@ test('held pushes are sent once when their user leaves through another node, and
   await report(false, (index) => 1 + (index % 2));
   // A push that the killed node had sent but not recorded can arrive twice.
   const distinct = (user: Notified) => [...new Set(pushed(user))];
-  await eventually(() => users.map(distinct)).toEqual(users.map(() => keys([...unread, ...held])));
+  await eventually(() => users.map(distinct), RELAYED_MS).toEqual(users.map(() => keys([...unread, ...held])));
   const later = await postEverywhere();
   await eventually(() => users.map(distinct)).toEqual(users.map(() => keys([...unread, ...held, ...later])));
 });

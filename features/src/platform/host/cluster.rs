@@ -53,6 +53,10 @@ impl Host {
         self.node.reader().slot_tail(slot).take_reported()
     }
 
+    pub(crate) fn slot_grants(&self) -> Vec<u64> {
+        self.node.slot_grants()
+    }
+
     /// Completes when the slot table changes after this call.
     pub(crate) fn slots_moved(&self) -> Notified<'_> {
         self.node.table_changed()
