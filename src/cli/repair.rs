@@ -162,7 +162,8 @@ async fn resume_opened(
     let bar = progress_bar()?;
     let printed = Cell::new(Instant::now());
     let on_progress = &|step: &'static str, done: usize, total: usize| {
-        if bar.is_hidden() && (bar.message() != step || printed.get().elapsed() >= PROGRESS_INTERVAL) {
+        let is_last = done == total && bar.position() != done as u64;
+        if bar.is_hidden() && (bar.message() != step || is_last || printed.get().elapsed() >= PROGRESS_INTERVAL) {
             eprintln!("{step}: {done} of {total}");
             printed.set(Instant::now());
         }

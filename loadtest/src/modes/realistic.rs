@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::value_parser;
 
 use super::benchmark::{BenchmarkCommand, interruptible, pin_generator};
@@ -14,6 +14,8 @@ use crate::scenario::Span;
 const DRAIN: Duration = Duration::from_secs(3);
 /// All cost trials share one set of access tokens, which expire after ten minutes.
 const SECONDS_MAX: u64 = 60;
+/// A run on a database has only one trial.
+const DATABASE_SECONDS_MAX: u64 = 420;
 const STEP_SECONDS_MAX: u64 = 3_600;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -24,8 +26,8 @@ pub struct Options {
     /// Number of users in the cost trials
     #[arg(long, default_value_t = 2_000, value_name = "N", value_parser = value_parser!(u32).range(200..=1_000_000))]
     users: u32,
-    /// Measured duration of each cost trial
-    #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=SECONDS_MAX))]
+    /// Measured duration of each cost trial: up to 60, or up to 420 with --cql
+    #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=DATABASE_SECONDS_MAX))]
     seconds: u64,
     /// Features to measure alone, besides the trials with none and with all; without a value, no feature is measured alone
     #[arg(long = "features", alias = "alone", value_name = "FEATURE", value_enum, value_delimiter = ',', num_args = 0.., default_values_t = Feature::ALL)]
@@ -65,6 +67,7 @@ pub fn realistic(command: &BenchmarkCommand<Options>) -> Result<u8> {
 }
 
 fn on_one_core(options: &Options) -> Result<(realistic::Report, Vec<String>)> {
+    ensure!(options.seconds <= SECONDS_MAX, "--seconds must be at most {SECONDS_MAX} without --cql");
     let server_core = pin_generator()?.context("this benchmark needs two cores: one for the server, one for the load")?;
     let benchmark = realistic::Options {
         server: options.server.clone(),
