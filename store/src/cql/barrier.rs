@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
 use super::Cql;
-use super::system::{setting, value};
+use super::system::{is_scylla, setting, syncs_every_write, value};
 use crate::{Barrier, Error};
 
 /// The default of both databases, which is assumed if the setting cannot be read.
@@ -109,7 +109,8 @@ impl Cql {
             return Ok((node.host_id, known));
         }
         let mode = setting(&session, Some(node), "commitlog_sync").await?;
-        let sync_period = if matches!(mode.as_deref(), Some("batch" | "group")) {
+        let is_scylla = is_scylla(&session, node).await?;
+        let sync_period = if mode.is_some_and(|mode| syncs_every_write(&mode, is_scylla)) {
             Duration::ZERO
         } else {
             let period = setting(&session, Some(node), "commitlog_sync_period_in_ms").await?;

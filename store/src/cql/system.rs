@@ -49,3 +49,21 @@ pub async fn setting(session: &Session, node: Option<&Arc<Node>>, name: &'static
 pub async fn is_scylla(session: &Session, node: &Arc<Node>) -> Result<bool, Error> {
     Ok(value(session, Some(node), SUPPORTED_FEATURES).await?.is_some())
 }
+
+/// Whether a node with this `commitlog_sync` syncs every write before it acknowledges it. ScyllaDB accepts any value, and runs all but
+/// `batch` as `periodic`.
+pub fn syncs_every_write(mode: &str, is_scylla: bool) -> bool {
+    mode == "batch" || (mode == "group" && !is_scylla)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_cassandra_has_a_group_commit_log() {
+        let modes = ["batch", "group", "periodic"];
+        assert_eq!(modes.map(|mode| syncs_every_write(mode, false)), [true, true, false]);
+        assert_eq!(modes.map(|mode| syncs_every_write(mode, true)), [true, false, false]);
+    }
+}
