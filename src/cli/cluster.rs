@@ -19,7 +19,7 @@ pub enum ClusterCommand {
     Init {
         /// Number of slots, fixed for the life of the data: a power of two up to 16,384 [default: cluster.slots]
         ///
-        /// 256 slots suit up to about 100 nodes. More slots divide more evenly among the nodes, but batch less on a database.
+        /// 256 slots suit up to about 32 nodes. More slots divide more evenly among the nodes, but batch less on a database.
         #[arg(long, value_name = "N")]
         slots: Option<u16>,
     },
