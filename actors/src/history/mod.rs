@@ -59,6 +59,7 @@ use cache::PageCache;
 use edits::LatestEdits;
 
 pub use crate::compat::aliases::history::*;
+pub use crate::journal::View;
 pub(crate) use confirm::Mark;
 #[doc(hidden)]
 pub use damage::empty_if_damaged;
@@ -69,11 +70,9 @@ pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use prefetched::{PrefetchedTail, replayed_range};
 pub(crate) use rooms::{ROOMS_PAGE, presence_rooms, room_list, rooms_in, with_remaining_rows};
-pub(crate) use summary::changes_summary;
 pub use transcript::{AnnotatedMessages, PageStart};
 pub(crate) use unread::Counted;
 pub use unread::Unread;
-pub use view::View;
 #[doc(hidden)]
 pub use view::room_state;
 pub(crate) use viewers::{access_after, apply_edit, finish, read_authors};

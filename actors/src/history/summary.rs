@@ -12,7 +12,8 @@ use store::records::decode;
 use store::{Error, Range, Records, RecordsExt, Write};
 use tokio::runtime::Handle;
 
-use super::{Reader, View};
+use super::Reader;
+use crate::journal::{View, changes_summary};
 
 /// Summaries that a node writes at once. A room beyond that gains its summary at a later read.
 pub(super) const WRITES_MAX: usize = 4_096;
@@ -36,24 +37,6 @@ pub(super) struct StoredView {
 /// The deletion that the event requires, if it changes what a summary holds.
 pub(super) fn deletion(slot: SlotId, event: &Event) -> Option<Write> {
     changes_summary(event).then(|| Write::delete(RoomSummary::key_of(slot, event.room), RoomSummary::deletion_stamp(event.seq)))
-}
-
-pub(crate) fn changes_summary(event: &Event) -> bool {
-    match event.body {
-        EventBody::Settings(_) | EventBody::Member { .. } | EventBody::EncryptionEnabled {} | EventBody::RoomDeleted { .. } => true,
-        EventBody::Created { .. }
-        | EventBody::Message(_)
-        | EventBody::Edit { .. }
-        | EventBody::EncryptedEdit { .. }
-        | EventBody::EditCustom { .. }
-        | EventBody::Delete { .. }
-        | EventBody::React { .. }
-        | EventBody::Pin { .. }
-        | EventBody::DevicesChanged { .. }
-        | EventBody::HistoryDropped { .. }
-        | EventBody::AccessChanged(_)
-        | EventBody::Erased => false,
-    }
 }
 
 /// The summary of a room that the event creates.

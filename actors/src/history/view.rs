@@ -4,86 +4,15 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use schema::future::boxed;
-use schema::peer::{PeerRequest, PeerResponse, RoomView, SessionRoom};
+use schema::peer::{PeerRequest, PeerResponse, SessionRoom};
 use schema::record::MemberRow;
 use schema::server::RoomState;
-use schema::{Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
+use schema::{Event, EventBody, Role, RoomId, UserId};
 use store::{Range, RecordsExt};
 
-use super::summary::{StoredView, changes_summary, view_of};
+use super::summary::{StoredView, view_of};
 use super::{Confirmation, Reader, TailSource};
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct View {
-    pub kind: RoomKind,
-    pub pair: Option<(UserId, UserId)>,
-    pub settings: Arc<RoomSettings>,
-    pub members: u32,
-    pub head: u64,
-    pub ordinal: u64,
-    pub at: u64,
-    /// The seq of the last member removal, as in `RoomView`.
-    pub removed: Option<u64>,
-    pub online: u32,
-    /// The seq of the event that turned on end-to-end encryption.
-    pub encrypted_since: Option<u64>,
-}
-
-impl From<RoomView> for View {
-    fn from(view: RoomView) -> Self {
-        let RoomView { kind, pair, settings, members, head, ordinal, at, removed, online, encrypted_since } = view;
-        Self { kind, pair, settings: Arc::new(settings), members, head, ordinal, at, removed, online, encrypted_since }
-    }
-}
-
-impl From<View> for RoomView {
-    fn from(view: View) -> Self {
-        let View { kind, pair, settings, members, head, ordinal, at, removed, online, encrypted_since } = view;
-        Self { kind, pair, settings: Arc::unwrap_or_clone(settings), members, head, ordinal, at, removed, online, encrypted_since }
-    }
-}
-
-impl View {
-    /// The size of its settings, for a cache.
-    #[doc(hidden)]
-    pub fn heap_bytes(&self) -> usize {
-        size_of::<RoomSettings>() + self.settings.name.len() + self.settings.topic.len()
-    }
-
-    /// Returns the other user of a direct room, or `user` in a direct room with oneself.
-    pub fn peer(&self, user: UserId) -> Option<UserId> {
-        self.pair.map(|(a, b)| if a == user { b } else { a })
-    }
-    /// Returns true if a user who joined at seq `since` is certainly still a member as of this view; false is inconclusive.
-    pub fn is_still_member(&self, since: u64) -> bool {
-        since <= self.head && self.removed.is_some_and(|removed| removed < since)
-    }
-    pub fn apply(&mut self, event: &Event) {
-        if event.seq <= self.head {
-            return;
-        }
-        (self.head, self.ordinal, self.at) = (event.seq, event.ordinal, event.at);
-        match &event.body {
-            EventBody::Settings(settings) => self.settings = Arc::new(settings.clone()),
-            EventBody::EncryptionEnabled {} => self.encrypted_since = Some(event.seq),
-            EventBody::Member { role, members, .. } => {
-                self.members = *members;
-                self.removed = if role.is_none() { Some(event.seq) } else { self.removed };
-            }
-            _ => {}
-        }
-    }
-    pub(crate) fn created(event: &Event) -> Option<Self> {
-        let EventBody::Created { kind, settings, members } = &event.body else { return None };
-        let pair = (*kind == RoomKind::Direct).then(|| (members[0].user, members[members.len() - 1].user));
-        let head = event.seq;
-        let ordinal = event.ordinal;
-        let at = event.at;
-        let settings = Arc::new(settings.clone());
-        let members = members.len() as u32;
-        Some(Self { kind: *kind, pair, settings, members, head, ordinal, at, removed: Some(0), online: 0, encrypted_since: None })
-    }
-}
+use crate::journal::{View, changes_summary};
 
 /// Returns the user's latest role in the tail (`None` for a non-member) and the seq that set it.
 pub(super) fn last_membership(user: UserId, tail: &[Arc<Event>]) -> Option<(Option<Role>, u64)> {

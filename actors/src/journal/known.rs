@@ -10,7 +10,7 @@ use schema::mention::Mentions;
 use schema::{Event, EventBody, Role, RoomId, UserId};
 use store::memory::{Bounds, Cache};
 
-use crate::history::{View, changes_summary};
+use super::{View, changes_summary};
 
 /// The roles in a larger room are read from the store.
 const MEMBERS_MAX: usize = 256;

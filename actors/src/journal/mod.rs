@@ -27,6 +27,7 @@ mod mailbox;
 mod memberships;
 mod room_tail;
 mod tail;
+mod view;
 
 pub use block::weight;
 pub use budget::TailBudget;
@@ -35,3 +36,5 @@ pub(crate) use known::{KnownRoom, KnownRooms, Ticket};
 pub use mailbox::{SlotMessage, Submitter};
 pub use memberships::{LISTED_USERS_MAX, MembershipChange, Memberships, SlotSet, for_each_change};
 pub use tail::Tail;
+pub use view::View;
+pub(crate) use view::changes_summary;
