@@ -6,4 +6,6 @@ mod upgrade;
 #[allow(dead_code)]
 mod support {
     pub mod auth;
+    pub mod interrupt;
+    pub mod interrupted_restore;
 }

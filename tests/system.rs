@@ -17,6 +17,8 @@ mod support {
     pub mod certificate;
     pub mod cluster;
     pub mod collector;
+    pub mod interrupt;
+    pub mod interrupted_restore;
     pub mod store_process;
     #[allow(dead_code, reason = "the edge tests use the rest")]
     pub mod ws_client;

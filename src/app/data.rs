@@ -165,7 +165,7 @@ pub fn embedded_store_dir(config: &Config) -> Option<PathBuf> {
     (config.store.backend == Backend::Embedded).then(|| store_dir(&config.node.data_dir))
 }
 
-/// Exists until a restore has written the store, so that nothing starts an empty installation in its place.
+/// Left by an unfinished restore of a release up to 0.5.0, which marked the store's own directory only after copying the files.
 pub(crate) fn restore_marker(data_dir: &Path) -> PathBuf {
     data_dir.join("restore-unfinished")
 }

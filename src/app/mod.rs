@@ -83,7 +83,19 @@ pub(crate) async fn transfer_handler_with(config: &Config, opened: Opened) -> an
 
 /// Opens a handler for admin commands on offline data: a full node without listeners.
 pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
-    let Opened { journal, records, installation, slots, backup, .. } = opened;
+    let node = offline_node(config, &opened).await?;
+    let Opened { records, slots, backup, .. } = opened;
+    let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;
+    let observer = Observer::new(node.clone(), None);
+    let backup = file_transfer::with_files(backup, config);
+    Ok(AdminHandler { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })
+}
+
+/// Starts only the actors on offline data, which is enough to flush its journal.
+pub(crate) async fn offline_node(config: &Config, opened: &Opened) -> anyhow::Result<Node> {
+    let journal = opened.journal.clone();
+    let records = opened.records.clone();
+    let slots = opened.slots;
     let stored = store::level::read(&*records).await?;
     // No code writes the formats of a lower level.
     let level = stored.max(schema::level::Capability::PREVIOUS.level());
@@ -95,9 +107,5 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     let ring = Arc::new(Ring::new(local_id, Table::single_node(local_id, grant, slots)));
     ring.set_feature_level(level);
     let cx = ClusterContext { ring, peers: Arc::default() };
-    let node = Node::start_in_cluster(cx, configured::actors(config, installation, slots), journal, records.clone(), Vec::new()).await?;
-    let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;
-    let observer = Observer::new(node.clone(), None);
-    let backup = file_transfer::with_files(backup, config);
-    Ok(AdminHandler { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })
+    Ok(Node::start_in_cluster(cx, configured::actors(config, opened.installation, slots), journal, records, Vec::new()).await?)
 }

@@ -110,8 +110,13 @@ pub enum Command {
     },
     /// Write a consistent backup (online or offline), or verify one
     Backup(super::backup::BackupArgs),
-    /// Restore a backup into node.data_dir, which must be empty
+    /// Restore a backup into node.data_dir, which must be empty; repeat the command if it was interrupted
     Restore(super::restore::RestoreArgs),
+    /// Resume the webhooks, pushes and e-mail that a restore paused (online or offline)
+    Outbound {
+        #[command(subcommand)]
+        command: super::outbound::OutboundCommand,
+    },
     /// Import history from Slack, Discord, Mattermost, a Hubbub archive or JSON Lines
     ///
     /// The format is detected. Running the command again adds only what is missing. Authors get accounts without passwords unless

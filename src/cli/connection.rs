@@ -159,6 +159,6 @@ fn is_added_read(command: &AddedCommand) -> bool {
     match command {
         AddedCommand::RepairRoom(request) => request.is_dry_run,
         AddedCommand::UserApiKeys { .. } | AddedCommand::MasterKeys { .. } | AddedCommand::InvitationDeliveries { .. } => true,
-        AddedCommand::KeepOnlyMasterKey { .. } | AddedCommand::QueueInvitations(_) => false,
+        AddedCommand::KeepOnlyMasterKey { .. } | AddedCommand::QueueInvitations(_) | AddedCommand::ResumeOutbound {} => false,
     }
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use features::privacy::Ledger;
+use features::privacy::{Ledger, LedgerEntry};
 use indicatif::ProgressBar;
 use schema::rest::ErasureReceipt;
 
@@ -44,14 +44,17 @@ pub fn as_text(erasure: &ErasureReceipt) -> String {
     }
 }
 
-/// Merges `source` into the node's ledger, and returns the number of accounts in it.
+pub async fn read_ledger(source: Option<PathBuf>) -> anyhow::Result<Vec<LedgerEntry>> {
+    match source {
+        Some(path) => Ledger { path }.read().await,
+        None => Ok(Vec::new()),
+    }
+}
+
+/// Merges `entries` into the node's ledger, and returns the number of accounts in it.
 ///
 /// It must run before the data is restored, so that a failure cannot leave usable data without its ledger.
-pub async fn install_ledger(source: Option<PathBuf>, config: &Config) -> anyhow::Result<usize> {
-    let entries = match source {
-        Some(path) => Ledger { path }.read().await?,
-        None => Vec::new(),
-    };
+pub async fn install_ledger(entries: Vec<LedgerEntry>, config: &Config) -> anyhow::Result<usize> {
     let ledger = config.privacy.ledger(&config.node.data_dir);
     ledger.add(entries).await.context("privacy.ledger")?;
     Ok(ledger.read().await?.len())

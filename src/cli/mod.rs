@@ -19,6 +19,7 @@ mod health;
 mod import;
 mod import_actions;
 mod invitations;
+mod outbound;
 mod output;
 mod plan;
 mod recovery;
@@ -194,6 +195,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         Command::Schema { command } => return Box::pin(schema::run(command, &loaded.config, cli.json)).await,
         Command::Config { command } => return Box::pin(config_command::run(&command, &loaded, &additions, cli.json)).await,
         Command::Restore(args) => return Box::pin(restore::run(args, &loaded.config, cli.json)).await,
+        Command::Outbound { command } => return Box::pin(outbound::run(command, &loaded, cli.json)).await,
         Command::Backup(args) => {
             logs::start(&loaded.config.log.quiet())?;
             return Box::pin(backup::run(args, &loaded.config, cli.json)).await;

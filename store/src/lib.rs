@@ -26,6 +26,8 @@ pub mod locks;
 pub mod memory;
 mod metrics;
 pub mod op;
+#[doc(hidden)]
+pub mod outbound_pause;
 pub mod records;
 #[doc(hidden)]
 pub mod recovery;

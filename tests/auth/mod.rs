@@ -11,6 +11,7 @@ mod names;
 mod observed;
 mod push_days;
 mod recovery;
+mod restored;
 mod resume;
 mod search;
 mod secrets;

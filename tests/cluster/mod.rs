@@ -4,6 +4,7 @@ mod accounts;
 mod balance;
 mod binding;
 mod observability;
+mod restore;
 mod scale_api;
 mod scaling;
 

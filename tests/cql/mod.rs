@@ -3,6 +3,7 @@
 
 mod backup;
 mod release;
+mod restore;
 mod snapshot;
 
 use std::future::Future;

@@ -113,7 +113,14 @@ impl Node {
 
     /// Like `command`, with all of the node's settings.
     pub fn configured_command(&self, arguments: &[&str]) -> Output {
-        Command::new(BINARY).args(arguments).envs(&self.envs).output().unwrap()
+        self.configured(arguments).output().unwrap()
+    }
+
+    /// A command with all of the node's settings, for the caller to run.
+    pub fn configured(&self, arguments: &[&str]) -> Command {
+        let mut command = Command::new(BINARY);
+        command.args(arguments).envs(&self.envs);
+        command
     }
 
     pub fn status(&self) -> serde_json::Value {

@@ -58,6 +58,9 @@ pub fn payload(kind: impl Serialize, at_ms: u64, data: impl Serialize) -> Bytes 
 impl Endpoint<'_> {
     /// Succeeds on a 2xx status. `id` must be the same for every attempt.
     pub async fn post(&self, outbound: &Outbound, id: &str, body: Bytes) -> Result<Response, Failure> {
+        if outbound.is_paused() {
+            return Err(Failure::new(outbound::PAUSED));
+        }
         let timestamp = now_ms() / 1000;
         let signatures =
             Vec::from_iter([Some(self.secret), self.previous_secret].iter().filter_map(|key| secret::sign((*key)?, id, timestamp, &body)));

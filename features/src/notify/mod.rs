@@ -151,7 +151,7 @@ impl Notifier {
         if notifier.config.mailer.is_some() {
             tasks.spawn(jobs::run(notifier.mail_jobs.clone(), tasks::Runner(notifier.clone())).boxed());
             for queue in notifier.outbox.queues() {
-                tasks.spawn(jobs::run(queue.clone(), outbox::Sender(notifier.clone())).boxed());
+                tasks.spawn(notifier.clone().send_queued_mail(queue.clone()).boxed());
             }
         }
         notifier

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Notifier;
 use super::purpose::Purpose;
-use crate::jobs::{Handler, Job, Queue};
+use crate::jobs::{self, Handler, Job, Queue};
 use crate::mail::{Letter, Permit, Priority, SendError};
 use crate::{Error, Host, now_ms};
 
@@ -102,6 +102,9 @@ impl Notifier {
 
     /// Makes the first attempt at once, for a caller that reports failures. A mail that the server defers is queued, and counts as sent.
     pub(super) async fn send_mail(&self, mail: Mail) -> Result<(), Error> {
+        if self.config.outbound.is_paused() {
+            return self.queue_mail(mail).await;
+        }
         let mut result = Ok(());
         if let Some(permit) = self.admit_request(&mail).await? {
             match self.attempt(permit, &mail).await? {
@@ -115,6 +118,11 @@ impl Notifier {
         }
         self.outbox.push(mail.purpose.priority(), Item::Mail(mail)).await?;
         result
+    }
+
+    pub(super) async fn send_queued_mail(self: Arc<Self>, queue: Queue) {
+        self.config.outbound.resumed().await;
+        jobs::run(queue, Sender(self)).await;
     }
 
     /// A request never waits behind bulk mail, even if its retries will.
@@ -179,7 +187,7 @@ fn abandoned(reason: &str) -> SendError {
     SendError::Refused(Error::new(ErrorCode::NotFound, reason))
 }
 
-pub(super) struct Sender(pub Arc<Notifier>);
+struct Sender(Arc<Notifier>);
 
 impl Handler for Sender {
     /// A job waits for its turn within this time. The SMTP session has its own timeout.

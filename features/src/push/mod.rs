@@ -92,6 +92,10 @@ impl Gateway {
     }
 
     pub async fn send(&self, device: &PushDevice, payload: &Payload) -> Result<(), Failure> {
+        // Dropped rather than held, because a push is of no use long after its message.
+        if self.web.outbound.is_paused() {
+            return Err(Failure::Rejected(crate::outbound::PAUSED.into()));
+        }
         let after = self.paused_until.get(&device.id).and_then(|until| until.checked_duration_since(Instant::now()));
         if after.is_some() {
             return Err(Failure::Temporary { detail: "the push service asked for a pause".into(), after });

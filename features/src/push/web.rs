@@ -21,7 +21,7 @@ use crate::outbound::{Outbound, describe_to_user};
 const TOKEN_PERIOD_S: u64 = 6 * 3600;
 
 pub struct WebPush {
-    outbound: Outbound,
+    pub(super) outbound: Outbound,
     key: EncodingKey,
     /// In base64url.
     pub public_key: String,

@@ -81,6 +81,13 @@ impl Subscriber {
             // The feed reads the events again, because messages may have been deleted meanwhile.
             anyhow::bail!("the webhook was paused");
         }
+        if self.webhooks.outbound.is_paused() {
+            tokio::select! {
+                () = self.webhooks.outbound.resumed() => {}
+                changed = changes.changed() => changed?,
+            }
+            anyhow::bail!(crate::outbound::PAUSED);
+        }
         let offered = if progress.at <= progress.singly_through { &pending[..1] } else { pending };
         let Outcome { count, result } = self.webhooks.deliver(&stored, offered, false).await;
         let Err(failure) = result else {

@@ -29,14 +29,16 @@ impl Webhooks {
     pub async fn run(self) {
         let _ = self.registry.watch().wait_for(|snapshot| !snapshot.webhooks.is_empty()).await.is_ok();
         let send_notices = |queue: &jobs::Queue| jobs::run(queue.clone(), NoticeSender(self.clone())).boxed();
-        tokio::join!(
-            self.supervise(),
-            self.log.run(&self.registry),
-            jobs::run(self.replays.clone(), self.clone()),
-            jobs::run(self.dead_letter_replays.clone(), DeadLetterSender(self.clone())).boxed(),
-            send_notices(&self.notices.accounts),
-            send_notices(&self.notices.clicks)
-        );
+        let run_jobs = async {
+            self.outbound.resumed().await;
+            tokio::join!(
+                jobs::run(self.replays.clone(), self.clone()),
+                jobs::run(self.dead_letter_replays.clone(), DeadLetterSender(self.clone())).boxed(),
+                send_notices(&self.notices.accounts),
+                send_notices(&self.notices.clicks)
+            );
+        };
+        tokio::join!(self.supervise(), self.log.run(&self.registry), run_jobs);
     }
 
     async fn supervise(&self) {

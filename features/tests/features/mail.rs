@@ -17,7 +17,7 @@ use crate::fixture::{Cluster, DEADLINE, Process, store};
 use crate::notify::start_with_mailer;
 
 /// A mailer with one connection to a server that accepts everything, and the `RCPT` commands that the server receives.
-fn relay() -> (Mailer, mpsc::Receiver<String>) {
+pub fn relay() -> (Mailer, mpsc::Receiver<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("smtp://{}?connections=1", listener.local_addr().unwrap());
     let (sender, recipients) = mpsc::channel();

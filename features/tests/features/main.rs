@@ -16,6 +16,7 @@ mod labels;
 mod mail;
 mod moderation;
 mod notify;
+mod outbound_pause;
 mod push_budget;
 mod push_owners;
 mod reads;

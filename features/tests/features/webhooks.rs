@@ -26,7 +26,7 @@ pub fn outbound() -> Outbound {
 }
 
 /// Returns its URL, and the bodies that it has received.
-fn endpoint() -> (String, Arc<Mutex<Vec<Value>>>) {
+pub fn endpoint() -> (String, Arc<Mutex<Vec<Value>>>) {
     let (listener, bodies) = (TcpListener::bind("127.0.0.1:0").unwrap(), Arc::<Mutex<Vec<Value>>>::default());
     let (url, received) = (format!("http://{}/", listener.local_addr().unwrap()), bodies.clone());
     std::thread::spawn(move || {

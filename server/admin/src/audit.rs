@@ -66,6 +66,11 @@ impl Entry {
         Some(Self { action: format!("cli.{action}"), targets: target.into_iter().collect() })
     }
 
+    /// For a command that `AdminCommand` has no equivalent of.
+    pub(crate) fn named(action: &str) -> Self {
+        Self { action: format!("cli.{action}"), targets: Vec::new() }
+    }
+
     pub async fn record(mut self, handler: &AdminHandler, response: &AdminResponse) {
         self.targets.extend(match response {
             AdminResponse::User(user) => Some(("user", user.id.to_string())),

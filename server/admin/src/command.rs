@@ -149,6 +149,8 @@ pub enum AddedCommand {
     QueueInvitations(schema::rest::InviteAuthors),
     /// Returns the state of these authors' e-mails, as a single chunk.
     InvitationDeliveries { users: Vec<UserId> },
+    /// Ends the pause of `hubbub restore --pause-outbound`, if there is one.
+    ResumeOutbound {},
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

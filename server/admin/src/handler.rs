@@ -106,6 +106,11 @@ impl ExecuteCommand for AdminHandler {
                 Ok(response)
             }
             AddedCommand::InvitationDeliveries { users } => transfer_response(self.transfer_service()?.deliveries(&users).await),
+            AddedCommand::ResumeOutbound {} => {
+                store::outbound_pause::resume(&*self.records).await?;
+                super::audit::Entry::named("resume_outbound").record(self, &AdminResponse::Done {}).await;
+                Ok(AdminResponse::Done {})
+            }
         }
     }
 }

@@ -1,9 +1,11 @@
-//! Stored signing keys. The first is created at start-up, a command rotates them, and each is deleted once all its tokens have expired.
+//! Stored signing keys. The first is created at start-up, a command or a restore rotates them, and each is deleted once all its
+//! tokens have expired.
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use schema::record::SigningKey;
+use schema::ErrorCode;
+use schema::record::{Installation, Restored, SigningKey};
 use schema::rest::{JsonWebKey, JsonWebKeySet};
 use store::{Expect, Put, Range, Records, RecordsExt};
 
@@ -43,6 +45,12 @@ async fn put(records: &dyn Records, key: &SigningKey, expect: Expect) -> Result<
     }
 }
 
+/// The key is the newest even if another clock was ahead.
+fn generate_newest(old: &[(SigningKey, u64)], now: u64) -> Result<SigningKey, Error> {
+    let newest = old.iter().map(|(key, _)| key.created_at).max().unwrap_or(0);
+    token::generate_key(now.max(newest + 1))
+}
+
 impl Auth {
     /// Creates a new signing key and returns its `kid`. The old keys verify until their tokens have expired.
     pub async fn rotate_keys(&self) -> Result<String, Error> {
@@ -51,17 +59,55 @@ impl Auth {
         if old.len() >= KEYS_MAX - 1 {
             return Err(Error::Busy);
         }
-        // Stored first, so that a crash leaves two signing keys rather than none. It must be the newest, even if another clock was ahead.
-        let newest = old.iter().map(|(key, _)| key.created_at).max().unwrap_or(0);
-        let key = token::generate_key(now.max(newest + 1))?;
+        // Stored first, so that a crash leaves two signing keys rather than none.
+        let key = generate_newest(&old, now)?;
         put(self.records(), &key, Expect::Absent).await?;
         for (old, version) in old {
-            if old.retired_at.is_none() {
+            if old.retired_at.is_none_or(|at| at > now) {
                 put(self.records(), &SigningKey { retired_at: Some(now), ..old }, Expect::Version(version)).await?;
             }
         }
         self.reload_keys().await?;
         Ok(key.kid)
+    }
+
+    /// Gives restored data a signing key of its own, once, because the original installation may still accept the keys in the backup.
+    ///
+    /// It must run before anything is signed. Nodes may run it concurrently, and all end up with the same key.
+    #[doc(hidden)]
+    pub async fn replace_inherited_keys(&self) -> Result<(), Error> {
+        if self.records().get(Restored::key_of()).await?.is_none() {
+            return Ok(());
+        }
+        let installation = self.records().fetch::<Installation>(Installation::key_of()).await?;
+        let (installation, _) = installation.ok_or(Error::Broken("the installation record is missing"))?;
+        let (_, random_half) = installation.id.0.as_u64_pair();
+        let kid = format!("{random_half:016x}");
+        // The key itself is no proof, because a later rotation deletes it.
+        let marker = format!("!own-key-{kid}");
+        if !self.has_marker(&marker).await? {
+            self.add_own_key(kid).await?;
+            self.set_marker(&marker).await?;
+        }
+        self.load_keys().await
+    }
+
+    /// A write conflicts only if another node or an interrupted start has made the same change.
+    async fn add_own_key(&self, kid: String) -> Result<(), Error> {
+        self.reload_keys().await?;
+        let now = self.now();
+        let mut old = self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
+        old.retain(|(key, _)| key.kid != kid);
+        if old.len() >= KEYS_MAX {
+            return Err(Error::Refused(ErrorCode::Busy, "the backup has too many signing keys; retry when its oldest have expired".into()));
+        }
+        self.records().store(&SigningKey { kid, ..generate_newest(&old, now)? }, Expect::Absent).await?;
+        // Unlike a rotation on request, a restore must not end the viewer tokens from before it.
+        let retired_at = Some(now + u64::from(Self::VIEWER_TOKEN_MAX_S) * 1000);
+        for (key, version) in old.into_iter().filter(|(key, _)| key.retired_at.is_none()) {
+            self.records().store(&SigningKey { retired_at, ..key }, Expect::Version(version)).await?;
+        }
+        Ok(())
     }
 
     /// The public keys (RFC 8037). They are read from the store, so a rotation on another node shows at once.
@@ -80,9 +126,14 @@ impl Auth {
         self.0.keys.load().kid().to_owned()
     }
 
+    async fn load_keys(&self) -> Result<(), Error> {
+        self.0.keys.store(load_or_create(self.records(), &self.0.config.issuer, self.now()).await?.into());
+        Ok(())
+    }
+
     /// Loads the changes made by other nodes or commands, and deletes expired keys.
     pub(super) async fn reload_keys(&self) -> Result<(), Error> {
-        self.0.keys.store(load_or_create(self.records(), &self.0.config.issuer, self.now()).await?.into());
+        self.load_keys().await?;
         let now = self.expiry_time();
         for (key, _) in self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await? {
             if key.retired_at.is_some_and(|at| now > at + RETIRED_MS) {

@@ -32,6 +32,10 @@ struct Claims {
 }
 
 impl Auth {
+    /// The longest life that the API gives a viewer token.
+    #[doc(hidden)]
+    pub const VIEWER_TOKEN_MAX_S: u32 = 86_400;
+
     /// Signs a token that is valid for at least `seconds`, and must end when the key is revoked. Errors: `Broken`.
     #[doc(hidden)]
     pub fn issue_viewer_token_for_key(&self, room: RoomId, key: IntegrationId, seconds: u32) -> Result<ViewerToken, Error> {

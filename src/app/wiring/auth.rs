@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use anyhow::Context;
 use features::e2ee::KeyServer;
 use features::moderation::Moderation;
 use features::notify::Notifier;
@@ -15,6 +16,7 @@ use schema::rest::LinkedIdentity;
 use store::Records;
 
 use super::context::Wiring;
+use crate::app::data;
 use crate::app::signup::{self, SignUpWarning};
 use crate::auth::issuer::OidcProviders;
 use crate::auth::{self, Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
@@ -58,16 +60,10 @@ pub async fn start(cx: &mut Wiring<'_>, parts: Parts<'_>) -> anyhow::Result<Auth
         serving: Some(serving),
     };
     let auth = Auth::start(records, cx.ephemeral.clone(), config.auth.settings(), dependencies).await?;
+    data::until_writable(|| replace_inherited_keys(&auth)).await?;
     let refusing = auth.clone();
     node.on_revoked(move |login| refusing.apply_remote_revocation(login));
     signup::restrict_for_issuers(config, &auth).await?;
-    if config.is_trial() {
-        // The live installation accepts tokens that are signed with the backup's key. `Busy` follows many restarts.
-        match auth.rotate_keys().await {
-            Ok(_) | Err(auth::Error::Busy) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
     if cx.additions.is_signup_unset {
         let warning = SignUpWarning::start(auth.clone(), cx.health.clone()).boxed().await;
         cx.tasks.spawn(warning.run().boxed());
@@ -93,8 +89,18 @@ pub async fn offline(config: &Config, host: Host, records: Arc<dyn Records>) -> 
     };
     let ephemeral = Arc::new(store::ephemeral::Memory::default());
     let auth = Auth::start(records, ephemeral, config.auth.settings(), dependencies).await?;
+    replace_inherited_keys(&auth).await?;
     signup::restrict_for_issuers(config, &auth).await?;
     Ok(auth)
+}
+
+/// Unwraps a store's error, so that the caller can recognise a full disk.
+async fn replace_inherited_keys(auth: &Auth) -> anyhow::Result<()> {
+    let replaced = auth.replace_inherited_keys().boxed().await.map_err(|error| match error {
+        auth::Error::Store(error) => anyhow::Error::from(error),
+        error => error.into(),
+    });
+    replaced.context("cannot give the restored data a signing key of its own")
 }
 
 fn has_mail(config: &Config) -> bool {

@@ -13,6 +13,7 @@ mod later;
 mod moderation;
 pub mod notify;
 mod offboarding;
+mod outbound_pause;
 mod previews;
 mod privacy;
 pub mod search;
@@ -48,6 +49,7 @@ pub struct Core {
 /// Each feature takes the services that it uses as arguments. Privacy is last, because it collects the personal data of all others.
 pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<(Services, Auth)> {
     let Core { node, records, queues, cluster, moderation, engagement } = core;
+    Box::pin(outbound_pause::start(cx)).await?;
     let audit = moderation::start(cx, &moderation, &engagement);
     let groups = Groups::new(cx.host.clone(), cx.secret("groups"));
     let (oidc_providers, jwt_issuers) = identity::start(cx)?;

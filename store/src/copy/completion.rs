@@ -6,26 +6,44 @@ use xxhash_rust::xxh3::Xxh3;
 use super::{PAGE_ROWS, Sums, add, is_copied, source_installation};
 use crate::identity::{CopyState, StoreIdentity};
 use crate::retry::retry_bulk;
-use crate::{Embedded, Error, Expect, Records, Row};
+use crate::{Embedded, Error, Expect, Records, Row, outbound_pause};
 
 const USED: &str = "the destination already holds an installation; copy into a new keyspace or store";
 const OTHER_SOURCE: &str = "the destination holds a copy of other data, or of this data before it changed; use a new keyspace or store";
 const CONTENDED: &str = "another process is using the destination; stop it, and run the command again";
 
-/// Must precede every other write to `to`. `encrypts` says whether the rows are encrypted on the way. Reads all of `from` once.
+/// In place of a checksum, while the source is unknown.
+const ANY_SOURCE: u64 = 0;
+
+/// Marks an empty store as incomplete before the source can be read, so that no node starts a new installation on it meanwhile.
+///
+/// Returns `false`, and changes nothing, if the store holds an installation.
+pub async fn reserve(to: &dyn Records) -> Result<bool, Error> {
+    if let Some((found, _)) = StoreIdentity::read(to).await? {
+        return Ok(!found.is_complete());
+    }
+    let identity = StoreIdentity { copy: Some(CopyState { source: ANY_SOURCE, is_verified: false }), ..StoreIdentity::generate() };
+    if !identity.write(to, Expect::Absent).await? {
+        return Err(Error::Unusable(CONTENDED.into()));
+    }
+    to.sync().await?;
+    Ok(true)
+}
+
+/// Must precede every write to `to` except [`reserve`]. `encrypts` says whether rows are encrypted on the way. Reads all of `from` once.
 ///
 /// Returns the destination's identity. If that is complete, the same rows were copied before and must not be written again.
 pub async fn begin(from: &Embedded, to: &dyn Records, encrypts: bool, on_progress: impl FnMut(usize)) -> Result<StoreIdentity, Error> {
     let installation = source_installation(from).await?;
-    let found = StoreIdentity::read(to).await?.map(|(identity, _)| identity);
+    let (found, expect) = StoreIdentity::read(to).await?.map_or((None, Expect::Absent), |(identity, expect)| (Some(identity), expect));
     if found.as_ref().is_some_and(|found| found.copy.is_none() || found.claim.is_some()) {
         return Err(Error::Unusable(USED.into()));
     }
     let source = checksum(from, encrypts, on_progress).await?;
-    let Some(found) = found else {
+    let Some(found) = found.filter(|found| found.copy.is_some_and(|copy| copy.source != ANY_SOURCE)) else {
         let parent = StoreIdentity::read(from).await?.map_or_else(|| StoreIdentity::from(&installation), |(identity, _)| identity);
         let identity = StoreIdentity { copy: Some(CopyState { source, is_verified: false }), ..parent.successor() };
-        return if identity.write(to, Expect::Absent).await? { Ok(identity) } else { Err(Error::Unusable(CONTENDED.into())) };
+        return if identity.write(to, expect).await? { Ok(identity) } else { Err(Error::Unusable(CONTENDED.into())) };
     };
     if found.copy.is_some_and(|copy| copy.source != source) {
         return Err(Error::Unusable(OTHER_SOURCE.into()));
@@ -49,8 +67,8 @@ pub async fn finish(to: &dyn Records) -> Result<(), Error> {
 }
 
 /// The unencrypted rows that a backup changes, or that differ between two restores of one.
-fn volatile_rows() -> [Key; 4] {
-    [Installation::key_of(), Restored::key_of(), KnownStorage::key_of(), BackupStatus::key_of()]
+fn volatile_rows() -> [Key; 5] {
+    [Installation::key_of(), Restored::key_of(), KnownStorage::key_of(), BackupStatus::key_of(), outbound_pause::key()]
 }
 
 /// An absent row is left to the copy, because a keyring can be created only before the installation.

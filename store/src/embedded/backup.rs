@@ -1,5 +1,4 @@
-//! Online backup from a snapshot, verifying every row's checksum, and restore into a new data directory. The manifest is written last, so
-//! an unfinished backup cannot be restored.
+//! Online backup from a snapshot, verifying every row's checksum. The manifest is written last, so an unfinished backup cannot be restored.
 //!
 //! The blocks in the journal log are written as rows, so a backup has no log and a restored store starts with an empty one.
 
@@ -8,28 +7,20 @@ use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use fjall::{Keyspace, KvPair, OwnedWriteBatch, PersistMode, Readable};
-use schema::InstallationId;
-use schema::record::{Installation, Key, KnownStorage, Record, Restored, SLOTS};
-use uuid::Uuid;
+use fjall::{Keyspace, KvPair, OwnedWriteBatch, Readable};
+use schema::record::{Key, Record};
 
-use super::EmbeddedConfig;
 use super::disk::Space;
 use super::journals::{Journals, Moment};
 use super::layout;
-use super::lock::Lock;
 use super::open::{FORMAT_COUNTER, LOG_FORMAT, Tables, create_folder, storage_error, unusable};
 use crate::Error;
 use crate::clock::now_ms;
-use crate::identity::StoreIdentity;
 
 /// All formats have the same layout. Each feature level has its own, so that a release refuses a backup whose rows it would misread.
 const FORMAT: u64 = 1 + schema::level::FeatureLevel::CURRENT.0 as u64;
 const MANIFEST: &str = "manifest";
 pub const PARTS: [&str; 2] = ["journal", "records"];
-/// A marker file that exists during a restore and is removed last. The store refuses to open while it exists.
-const RESTORE_MARKER: &str = "restoring";
-const BATCH_BYTES: usize = 4 << 20;
 /// Bytes written between checks of the target's free space.
 const SPACE_CHECK_BYTES: u64 = 16 << 20;
 /// In place of a key length, marks the end of the file. The row count and a checksum of all preceding bytes follow.
@@ -66,7 +57,7 @@ pub fn write_or_clean_up(to: &Path, write: impl FnOnce() -> Result<Option<Backup
     if let Some(parent) = to.parent().filter(|parent| !parent.as_os_str().is_empty() && !parent.is_dir()) {
         return Err(unusable(format!("{} is not a directory; create it or correct the path", parent.display())));
     }
-    require_empty_folder(to, "back up")?;
+    require_empty_folder(to)?;
     let written = write();
     if !matches!(written, Ok(Some(_))) {
         for name in PARTS.iter().chain([&MANIFEST]) {
@@ -110,7 +101,7 @@ fn write_part(
     Ok(part)
 }
 
-fn check_row(keyspace: &Keyspace, key: &[u8], value: &[u8]) -> Result<(), Error> {
+pub fn check_row(keyspace: &Keyspace, key: &[u8], value: &[u8]) -> Result<(), Error> {
     check_bytes(&**keyspace.name() == PARTS[1], key, value)
 }
 
@@ -210,72 +201,6 @@ impl Part<BufReader<File>> {
     }
 }
 
-/// Restores a backup into `to`, which must be absent or empty. The restored data gets a new installation ID, so that clients discard their
-/// cached state, whose heads may be higher.
-pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<InstallationId, Error> {
-    restore_with_storage(from.as_ref(), to.as_ref(), None)
-}
-
-/// Like [`restore`]. `file_storage` is the identity of the storage that the backup's files were restored into.
-pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) -> Result<InstallationId, Error> {
-    let created_at = check_manifest(from)?;
-    require_empty_folder(to, "restore")?;
-    let _lock = Lock::take(to)?;
-    write_atomically(&to.join(RESTORE_MARKER), b"")?;
-    let tables = Tables::open(to, &EmbeddedConfig::default())?;
-    for (name, keyspace) in PARTS.iter().zip([&tables.journal, &tables.records]) {
-        read_part(&tables, keyspace, &from.join(name))?;
-    }
-    let id = InstallationId(Uuid::now_v7());
-    let now = now_ms();
-    let mut batch = tables.db.batch();
-    let mut unrecorded = None;
-    rewrite(&tables, &mut batch, &Installation::key_of(), |previous: Option<Installation>| {
-        unrecorded = previous.as_ref().map(StoreIdentity::from);
-        // The slot count must be preserved, because it determines each room's slot.
-        Installation { id, created_at: now, slots: previous.map_or(SLOTS, |previous| previous.slots) }
-    })?;
-    rewrite(&tables, &mut batch, &StoreIdentity::key_of(), |recorded: Option<StoreIdentity>| {
-        recorded.or(unrecorded).unwrap_or_else(StoreIdentity::generate).successor()
-    })?;
-    // No event lies between the backup and the restore. The middle tolerates the most clock skew on either side.
-    let restored = Restored { seqs_reused_after: created_at.min(now).midpoint(now) };
-    rewrite(&tables, &mut batch, &Restored::key_of(), |first: Option<Restored>| first.unwrap_or(restored))?;
-    if let Some(identity) = file_storage {
-        rewrite(&tables, &mut batch, &KnownStorage::key_of(), |_| KnownStorage { identity })?;
-    }
-    batch.commit().and_then(|()| tables.db.persist(PersistMode::SyncAll)).map_err(|error| storage_error("restoring", error))?;
-    drop(tables);
-    let done = std::fs::remove_file(to.join(RESTORE_MARKER)).and_then(|()| File::open(to)?.sync_all());
-    done.map_err(|error| cannot_write(to, &error))?;
-    Ok(id)
-}
-
-/// Fails if a restore into the directory was interrupted. Runs at every start.
-pub fn check_finished(folder: &Path) -> Result<(), Error> {
-    if !folder.join(RESTORE_MARKER).exists() {
-        return Ok(());
-    }
-    Err(unusable(format!("the restore into {} did not finish; empty the directory and restore again", folder.display())))
-}
-
-fn read_part(tables: &Tables, keyspace: &Keyspace, path: &Path) -> Result<(), Error> {
-    let mut part = Part::open(path)?;
-    let restoring = |error| storage_error("restoring", error);
-    let mut batch = tables.db.batch();
-    let mut bytes = 0;
-    while let Some((key, value)) = part.read_row(path)? {
-        check_row(keyspace, &key, &value)?;
-        bytes += key.len() + value.len();
-        batch.insert(keyspace, key, value);
-        if bytes > BATCH_BYTES {
-            std::mem::replace(&mut batch, tables.db.batch()).commit().map_err(restoring)?;
-            bytes = 0;
-        }
-    }
-    batch.commit().map_err(restoring)
-}
-
 /// Replaces a row that is never encrypted.
 pub fn rewrite<R: Record>(
     tables: &Tables,
@@ -306,11 +231,11 @@ pub fn check_manifest(from: &Path) -> Result<u64, Error> {
     }
 }
 
-fn require_empty_folder(folder: &Path, action: &str) -> Result<(), Error> {
+fn require_empty_folder(folder: &Path) -> Result<(), Error> {
     create_folder(folder)?;
     let mut entries = std::fs::read_dir(folder).map_err(|error| unusable(format!("cannot read {}: {error}", folder.display())))?;
     if entries.next().is_some() {
-        return Err(unusable(format!("{} is not empty; {action} into a new directory", folder.display())));
+        return Err(unusable(format!("{} is not empty; back up into a new directory", folder.display())));
     }
     Ok(())
 }

@@ -11,6 +11,8 @@ use rustix::io::Errno;
 use super::open::unusable;
 use crate::Error;
 
+pub const LOCK_FILE: &str = "lock";
+
 #[derive(Debug)]
 pub struct Lock {
     _file: File,
@@ -19,7 +21,7 @@ pub struct Lock {
 impl Lock {
     /// Locks an existing directory. If it is already locked, the error names the holder.
     pub fn take(folder: &Path) -> Result<Self, Error> {
-        let path = folder.join("lock");
+        let path = folder.join(LOCK_FILE);
         let lock_error = |error: std::io::Error| unusable(format!("cannot use the lock file {}: {error}", path.display()));
         let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path).map_err(lock_error)?;
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {

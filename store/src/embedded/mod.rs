@@ -22,6 +22,7 @@ mod read;
 mod readers;
 mod repair;
 mod replies;
+mod restore;
 mod rows;
 mod scan;
 mod scrub;
@@ -41,7 +42,7 @@ use schema::SlotId;
 use schema::record::{Key, Table};
 use tokio::sync::Semaphore;
 
-pub use backup::{BackupSummary, restore, restore_with_storage};
+pub use backup::BackupSummary;
 pub use backup_rows::{backup_partitions, verify_backup, visit_backup_rows};
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
@@ -49,6 +50,9 @@ pub use lock::Lock;
 pub(crate) use open::needs_conversion;
 #[doc(hidden)]
 pub use repair::{Repair, repair};
+#[doc(hidden)]
+pub use restore::{Restore, RestoreChanges};
+pub use restore::{restore, restore_with_storage};
 pub use scan::{FileMatches, Matches, scan_words};
 
 use crate::encryption::keyring::MasterKey;
@@ -91,7 +95,7 @@ impl Embedded {
         let folder = path.as_ref().to_owned();
         create_folder(&folder)?;
         let lock = lock::Lock::take(&folder)?;
-        backup::check_finished(&folder)?;
+        restore::check_finished(&folder)?;
         let space = Arc::new(disk::Space::new(std::mem::replace(&mut config.free_bytes, Box::new(disk::free_bytes)), config.reserve_bytes));
         space.check_start(&folder)?;
         let Opened { tables, journals, grant } = open::open(&folder, &config, master)?;

@@ -62,7 +62,7 @@ impl Repair {
 /// Makes the stopped store in `folder` open again, with every intact block. An intact store stays as it is. Blocks.
 pub fn repair(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>, is_dry_run: bool) -> Result<Repair, Error> {
     let _lock = Lock::take(folder)?;
-    backup::check_finished(folder)?;
+    super::restore::check_finished(folder)?;
     let (mark, marked) = Mark::open(folder)?;
     if let Some(tail) = wal::find_torn_tail(&database_folder(folder))? {
         // The tables open only once their log is cut. A dry run cuts no more than any start would, and nothing that may be acknowledged.

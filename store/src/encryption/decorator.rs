@@ -56,7 +56,7 @@ fn stays_plain(key: &Key) -> bool {
         Table::Watermarks | Table::Grants => true,
         Table::Installations => {
             [Installation::key_of(), BackupHold::key_of(), StoredLevel::key_of(), Keyring::key_of()].contains(key)
-                || [BackupStatus::key_of(), Restored::key_of(), KnownStorage::key_of()].contains(key)
+                || [BackupStatus::key_of(), Restored::key_of(), KnownStorage::key_of(), crate::outbound_pause::key()].contains(key)
         }
         _ => false,
     }

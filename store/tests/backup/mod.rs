@@ -183,3 +183,35 @@ async fn a_backup_does_not_fill_the_disk() {
     assert!(matches!(store.backup(&copy).await, Err(Error::ReadOnly(_))));
     assert_eq!(std::fs::read_dir(&copy).unwrap().count(), 0);
 }
+
+#[tokio::test]
+async fn a_restore_replaces_only_an_unfinished_one_and_a_pause_locks_out_earlier_releases() {
+    use store::embedded::{Restore, RestoreChanges};
+    use store::outbound_pause::{is_paused, resume};
+
+    let folder = tempfile::tempdir().unwrap();
+    let [data, copy, restored, second_copy] = ["data", "copy", "restored", "second copy"].map(|name| folder.path().join(name));
+    let store = open(&data).unwrap();
+    fill(&store, 2).await;
+    store.backup(&copy).await.unwrap();
+    let unfinished = Restore::begin(&restored).unwrap();
+    assert!(Restore::begin(&restored).is_err(), "the first restore still runs");
+    drop(unfinished);
+    std::fs::write(restored.join("db"), "left by the first restore").unwrap();
+    assert!(open(&restored).is_err());
+
+    let installation = InstallationId(Uuid::now_v7());
+    let changes = RestoreChanges { installation, file_storage: None, omitted: vec![row(1)], pauses_outbound: true };
+    assert_eq!(Restore::begin(&restored).unwrap().finish(&copy, &changes), Ok(true));
+    assert!(Restore::begin(&restored).is_err(), "the restore has finished");
+    let store = open(&restored).unwrap();
+    assert!(store.get(row(1)).await.unwrap().is_none() && store.get(row(2)).await.unwrap().is_some());
+    assert_eq!(store::level::read(&store).await, Ok(schema::level::FeatureLevel(4)));
+
+    store.backup(&second_copy).await.unwrap();
+    let changes = RestoreChanges { pauses_outbound: false, ..changes };
+    assert_eq!(Restore::begin(&folder.path().join("again")).unwrap().finish(&second_copy, &changes), Ok(true), "the pause is inherited");
+    assert_eq!(is_paused(&store).await, Ok(true));
+    resume(&store).await.unwrap();
+    assert_eq!(is_paused(&store).await, Ok(false));
+}

@@ -17,6 +17,7 @@ use quick_cache::sync::Cache;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Method, RequestBuilder, Response, header};
 use schema::ErrorCode;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use url::{Host, Url};
 
@@ -33,6 +34,7 @@ pub(crate) use transport::{installed_roots, with_system_roots};
 
 const REDIRECTS_MAX: usize = 5;
 const URL_BYTES_MAX: usize = 2048;
+pub(crate) const PAUSED: &str = "outbound deliveries have been paused since a restore";
 
 #[derive(Clone)]
 pub struct Outbound(Arc<Clients>);
@@ -46,6 +48,7 @@ struct Clients {
     trusts_proxy: bool,
     /// The addresses of names that a proxy is asked for.
     lookups: Cache<String, (Instant, Vec<IpAddr>)>,
+    is_paused: watch::Sender<bool>,
 }
 
 impl Outbound {
@@ -58,7 +61,24 @@ impl Outbound {
     pub fn with_proxy_trust(policy: Policy, roots_pem: &[u8], trusts_proxy: bool) -> anyhow::Result<Self> {
         let roots = transport::parse_roots(roots_pem)?;
         let lookups = Cache::new(256);
-        Ok(Self(Arc::new(Clients { policy, roots, trusted: OnceLock::new(), checked: OnceLock::new(), trusts_proxy, lookups })))
+        let is_paused = watch::Sender::new(false);
+        Ok(Self(Arc::new(Clients { policy, roots, trusted: OnceLock::new(), checked: OnceLock::new(), trusts_proxy, lookups, is_paused })))
+    }
+
+    /// Pauses or resumes the webhooks, pushes and e-mail of the features that share this value. A pause must precede their start.
+    #[doc(hidden)]
+    pub fn set_paused(&self, is_paused: bool) {
+        self.0.is_paused.send_replace(is_paused);
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        *self.0.is_paused.borrow()
+    }
+
+    /// Returns at once unless deliveries are paused.
+    pub(crate) async fn resumed(&self) {
+        // It cannot fail, because `self` holds the sender.
+        _ = self.0.is_paused.subscribe().wait_for(|is_paused| !is_paused).await.is_ok();
     }
 
     /// The client for URLs from the operator's configuration, which may be private. It follows the proxy variables, and no redirects.

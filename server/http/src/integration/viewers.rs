@@ -16,7 +16,7 @@ use crate::service::Service;
 use crate::{Http, Problem};
 
 const TOKEN_DEFAULT_S: u32 = 3_600;
-const TOKEN_MAX_S: u32 = 86_400;
+const TOKEN_MAX_S: u32 = hubbub_auth::Auth::VIEWER_TOKEN_MAX_S;
 
 pub async fn access(Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<RoomAccessSettings>, Problem> {
     Ok(Json(api.rooms.access_settings(room).await?))

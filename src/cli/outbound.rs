@@ -1,0 +1,23 @@
+//! `hubbub outbound`: ends the pause of `hubbub restore --pause-outbound`.
+
+use clap::Subcommand;
+
+use super::connection::DataPolicy;
+use super::output;
+use crate::admin::command::AddedCommand;
+use crate::config::Loaded;
+
+#[derive(Subcommand)]
+pub enum OutboundCommand {
+    /// Let all nodes send again, including the webhook events and e-mail that have waited since the restore
+    Resume,
+}
+
+pub async fn run(command: OutboundCommand, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
+    let OutboundCommand::Resume = command;
+    let connection = super::connect_quietly(loaded, DataPolicy::MustExist).await?;
+    let response = connection.execute_added(AddedCommand::ResumeOutbound {}).await;
+    connection.close().await?;
+    output::print_response(&response?, None, json);
+    Ok(())
+}
