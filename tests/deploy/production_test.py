@@ -1,13 +1,15 @@
-"""Follows docs/operate/production.md on machines in network namespaces, with Cassandra, SeaweedFS, nginx and Prometheus.
+"""Follows docs/operate/production.md on machines in network namespaces, with Cassandra, SeaweedFS, HAProxy and Prometheus.
 
 HUBBUB_BIN names the server, and XTASK_BIN the launcher of Cassandra. The guide's text is changed only for each machine's address, for the
 backup's name, and for a replication factor of 1, because there is one database server. units.py stands in for systemd.
+HAProxy gets a lower `maxconn`, which fits any limit on open files.
 """
 
 import json
 import os
 import re
 import shlex
+import ssl
 import sys
 import tempfile
 import time
@@ -15,8 +17,11 @@ import tomllib
 import unittest
 import uuid
 import warnings
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from listener import Listener
 from machines import ROOT, Machine, eventually, isolated
 from services import Services, find_weed
 
@@ -24,6 +29,7 @@ GUIDE = (ROOT / "docs/operate/production.md").read_text()
 CONFIG = "/etc/hubbub/hubbub.toml"
 # Enough that each node almost always owns some.
 ROOMS = 12
+LISTENERS = 12
 ATTACHMENT = "the minutes of the launch meeting"
 
 
@@ -46,6 +52,7 @@ class Production(unittest.TestCase):
             self.services.provision(machine)
         for machine in self.nodes:
             machine.install_package(Path(os.environ["HUBBUB_BIN"]).resolve())
+            machine.run("sed -i 's/maxconn .*/maxconn 1000/' /usr/share/hubbub/proxy/haproxy.cfg")
         # The machine's copy of /var would otherwise hold the data of the host's Prometheus.
         self.monitor.run("rm -rf /var/lib/prometheus/metrics2/*")
         for bucket in ("chat-files", "chat-backups", "chat-restored"):
@@ -74,7 +81,7 @@ class Production(unittest.TestCase):
         self.token = json.loads(self.hub("--json token ada"))["access"]
 
     def curl(self, path: str, *arguments: str, via: int = 0) -> str:
-        """Sends a request from outside the cluster to the nginx of one machine, and verifies its certificate."""
+        """Sends a request from outside the cluster to the proxy of one machine, and verifies its certificate."""
         command = ["curl", "-sS", "--fail-with-body", "--max-time", "30", "--resolve", f"chat.example.org:443:{self.nodes[via].address}"]
         command += ["-H", f"Authorization: Bearer {self.token}", *arguments, f"https://chat.example.org{path}"]
         return self.monitor.run(shlex.join(command))
@@ -102,11 +109,11 @@ class Production(unittest.TestCase):
         for statement in blocks("sql")[0].splitlines():
             self.services.cql(statement)
         [settings] = blocks("toml")
-        self.assertEqual(sum(len(section) for section in tomllib.loads(settings).values()), 8)
+        self.assertEqual(sum(len(section) for section in tomllib.loads(settings).values()), 9)
         for machine in self.nodes:
             packaged = machine.path(CONFIG).read_text().partition("[edge]")[0]
             machine.write(CONFIG, packaged + settings.replace('address = "10.0.0.1"', f'address = "{machine.address}"'))
-        self.follow("restart nginx")
+        self.follow("restart haproxy")
         eventually(self.expect_three_owners, 300)
 
     def chat(self) -> None:
@@ -119,12 +126,53 @@ class Production(unittest.TestCase):
         self.attachment = json.loads(self.curl(f"/v1/rooms/{room}/files?name=minutes.txt", "--data-binary", ATTACHMENT))["attachment"]
         self.post(room, "with a file", attachments=[self.attachment])
 
-    def lose_nodes(self) -> None:
-        self.follow("systemctl stop hubbub")
-        for room in self.posted:
-            self.post(room, "while a node is stopped", via=2)
-        self.follow("systemctl start hubbub")
+    def listen(self, tokens: list[str]) -> list[Listener]:
+        """Connects through the proxies of machines 1 and 2."""
+        trust = ssl.create_default_context(cafile=self.services.certificates / "ca.pem")
+        return [Listener(self.nodes[number % 2].address, trust, token) for number, token in enumerate(tokens)]
+
+    def survive(self, fault: str, ending: str, cause: Callable[[], object]) -> None:
+        """Node 3 fails. Only its third of the clients reconnects, each once and after this `ending`, and all get every message."""
+        print(fault, file=sys.stderr)
+        self.sign_in()
+        tokens = [json.loads(self.hub("--json token ada"))["access"] for _ in range(LISTENERS)]
+        listeners = self.listen(tokens)
+        cause()
+        texts = [f"{fault}, in {room}" for room in self.posted]
+        for room, text in zip(self.posted, texts, strict=True):
+            eventually(lambda room=room, text=text: self.post(room, text, key=fault.replace(" ", "-")))
+        eventually(lambda: self.assertEqual([sorted(each.texts) for each in listeners], [sorted(texts)] * LISTENERS))
+        self.assertEqual([each.endings for each in listeners if each.endings], [[ending]] * (LISTENERS // 3))
+
+        # Node 3 now has the fewest connections, but gets no new ones: these are not retried, and a hung node would never answer.
+        for number, room in enumerate(self.posted):
+            self.post(room, f"after {fault}", via=number % 2)
+        for listener in listeners:
+            listener.close()
+        for listener in self.listen(tokens):
+            self.assertEqual(listener.endings, [])
+            listener.close()
+
+    def expect_recovery(self) -> None:
         eventually(self.expect_three_owners, 300)
+        for machine in self.nodes[:2]:
+            eventually(lambda machine=machine: self.assertEqual(re.findall(r"node-3 is (\w+)", machine.journal("haproxy"))[-1], "UP"))
+
+    def lose_nodes(self) -> None:
+        victim = self.nodes[2]
+        self.survive("a node drains", "moved", lambda: self.follow("systemctl stop hubbub"))
+        for room in self.posted:
+            self.post(room, "through the stopped node's proxy", via=2)
+        self.follow("systemctl start hubbub")
+        self.expect_recovery()
+
+        self.survive("a node hangs", "lost", lambda: victim.run("kill -STOP $(cat /run/hubbub.pid)"))
+        victim.run("kill -CONT $(cat /run/hubbub.pid)")
+        self.expect_recovery()
+
+        self.survive("a machine loses power", "lost", lambda: victim.run("ip link set eth0 down\nsystemctl kill --signal=KILL hubbub"))
+        victim.run("ip link set eth0 up\nsystemctl start hubbub")
+        self.expect_recovery()
 
         self.sign_in()
         self.nodes[1].run("systemctl kill --signal=KILL hubbub")
@@ -159,6 +207,15 @@ class Production(unittest.TestCase):
         self.services.cql("DROP KEYSPACE hubbub")
         self.services.bucket("delete", "chat-files")
 
+    def change_addresses(self) -> None:
+        """The nodes restart on addresses that none of them has seen, and find each other through `cluster.join`."""
+        for number, machine in enumerate(self.nodes, 1):
+            machine.run(f"systemctl stop hubbub\nip address add 10.0.4.{number}/16 dev eth0")
+            machine.run(f"sed -i -E '/^(address|join) /s/10.0.0./10.0.4./g' {CONFIG}")
+        with ThreadPoolExecutor() as threads:
+            list(threads.map(lambda machine: machine.run("systemctl start hubbub"), self.nodes))
+        eventually(lambda: self.assertEqual(len(set(re.findall(r"10\.0\.4\.\d", self.hub("cluster status")))), 3))
+
     def test_the_guide(self) -> None:
         self.install()
         self.chat()
@@ -183,6 +240,7 @@ class Production(unittest.TestCase):
         self.assertEqual(list(self.nodes[0].path("/var/lib/hubbub").glob("backup-staging-*")), [])
         for room in self.posted:
             eventually(lambda room=room: self.post(room, "after the restore", key="restore"))
+        self.change_addresses()
 
 
 if __name__ == "__main__":

@@ -77,8 +77,8 @@ class Services:
         """Gives a machine the host names, the certificate and trust in its issuer."""
         machine.write("/etc/hosts", HOSTS)
         machine.write("/etc/ssl/certs/ca-certificates.crt", (self.certificates / "ca.pem").read_text())
-        for name in ("fullchain.pem", "privkey.pem"):
-            machine.write(f"/etc/ssl/hubbub/{name}", (self.certificates / name).read_text(), 0o600)
+        both = "".join((self.certificates / name).read_text() for name in ("fullchain.pem", "privkey.pem"))
+        machine.write("/etc/ssl/hubbub/both.pem", both, 0o600)
 
     def bucket(self, action: str, name: str) -> None:
         self.storage.run(f"echo s3.bucket.{action} -name {name} | {self.weed} shell -master=127.0.0.1:9333")

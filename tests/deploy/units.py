@@ -81,9 +81,11 @@ class Unit:
 
 def wait_for_readiness(process: subprocess.Popen[bytes], notifications: socket.socket) -> None:
     exited = os.pidfd_open(process.pid)
-    readable, _, _ = select.select([notifications.fileno(), exited], [], [], TIMEOUT_S)
+    is_ready = False
+    while not is_ready and notifications.fileno() in select.select([notifications.fileno(), exited], [], [], TIMEOUT_S)[0]:
+        is_ready = b"READY=1" in notifications.recv(4096)
     os.close(exited)
-    if notifications.fileno() not in readable or b"READY=1" not in notifications.recv(4096):
+    if not is_ready:
         process.kill()
         raise RuntimeError(f"{process.args!r} did not report readiness, and exited with {process.wait()}")
 

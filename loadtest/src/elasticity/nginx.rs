@@ -51,12 +51,15 @@ impl Nginx {
 
 fn configuration(folder: &Path, address: SocketAddr, plain: SocketAddr, nodes: &[SocketAddr]) -> Result<String> {
     let folder = folder.display().to_string();
-    let example = SITE.lines().find(|line| line.contains(EXAMPLE_NODE)).context("nginx.conf has no upstream server")?;
-    let servers: Vec<_> = nodes.iter().map(|node| example.replace(EXAMPLE_NODE, &node.to_string())).collect();
+    let for_each_node = |line: &str| match line.contains(EXAMPLE_NODE) {
+        true => nodes.iter().map(|node| line.replace(EXAMPLE_NODE, &node.to_string())).collect(),
+        false => line.to_owned(),
+    };
+    let site: String = SITE.split_inclusive('\n').map(for_each_node).collect();
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|kind| format!("{kind}_temp_path {folder}/{kind};"));
     let user = if geteuid().is_root() { "user root;" } else { "" };
     let replacements = [
-        ("include /etc/nginx/conf.d/*.conf;", format!("{}\n{SITE}", temporary.join("\n"))),
+        ("include /etc/nginx/conf.d/*.conf;", format!("{}\n{site}", temporary.join("\n"))),
         ("user www-data;", format!("{user} daemon off;")),
         ("/run/nginx.pid", format!("{folder}/pid")),
         ("/var/log/nginx/error.log", "stderr".to_owned()),
@@ -65,7 +68,6 @@ fn configuration(folder: &Path, address: SocketAddr, plain: SocketAddr, nodes: &
         ("listen 80;", format!("listen {plain};")),
         ("listen 443 ssl;", format!("listen {address} ssl;")),
         ("/etc/ssl/hubbub", folder),
-        (example, servers.join("\n")),
     ];
     replacements.into_iter().try_fold(MAIN.to_owned(), |text, (from, to)| {
         ensure!(text.contains(from), "the nginx configuration no longer contains `{from}`");
@@ -85,6 +87,6 @@ mod tests {
             text.lines().filter_map(|line| Some(line.trim().strip_prefix(directive)?.split([' ', ';']).next()?.to_owned())).collect()
         };
         assert_eq!(arguments("listen "), ["127.0.0.1:2", "127.0.0.1:1"]);
-        assert_eq!(arguments("server 127.0.0.1:"), ["3", "4"]);
+        assert_eq!(arguments("server 127.0.0.1:"), ["3", "4"].repeat(3));
     }
 }

@@ -13,9 +13,7 @@ beforeAll(async () => {
   process.env.HUBBUB_EDGE_TRUSTED_PROXIES = '127.0.0.1';
   [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY, { serviceWorkers: true })]);
   proxy = await Proxy.start('nginx', node, (config) =>
-    config
-      .replace('location / {', 'location /chat/ { proxy_set_header X-Forwarded-Prefix /chat;')
-      .replace('http://hubbub;', 'http://hubbub/;'),
+    config.replace('location / {', () => 'location /chat/ { rewrite ^/chat(/.*) $1 break; proxy_set_header X-Forwarded-Prefix /chat;'),
   );
 });
 afterAll(async () => {

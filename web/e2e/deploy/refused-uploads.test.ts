@@ -18,8 +18,8 @@ const FRAMINGS: [string, OutgoingHttpHeaders][] = [
 
 let node: HubbubNode, uploader: Person, other: Person, room: string;
 
-/** nginx never marks its only server as failed, so this lists it twice. */
-const withTwoServers = (config: string): string => config.replace(/^ *server 127\.0\.0\.1.*\n/m, '$&$&');
+/** Lists the node twice, as in a cluster. */
+const withTwoServers = (config: string): string => config.replace(/^ *server 127\.0\.0\.1.*\n/gm, '$&$&');
 
 function statusOf(url: string, headers: OutgoingHttpHeaders = {}, body?: Buffer): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
@@ -66,10 +66,7 @@ test('a few broken requests do not make nginx give up on the nodes', async () =>
   onTestFinished(() => upstream.close().closeAllConnections());
   await once(upstream, 'listening');
   const url = `http://127.0.0.1:${(upstream.address() as AddressInfo).port}`;
-  // Each worker counts failures separately.
-  const proxy = await Proxy.start('nginx', { url, admin: url }, (config) =>
-    withTwoServers(config).replace('processes auto', 'processes 1'),
-  );
+  const proxy = await Proxy.start('nginx', { url, admin: url }, withTwoServers);
   onTestFinished(() => proxy.stop());
   for (let round = 0; round < 10; round++) expect(await statusOf(proxy.url, {}, Buffer.from('body'))).toBe(502);
   expect(await statusOf(proxy.url)).toBe(200);

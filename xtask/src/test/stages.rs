@@ -95,7 +95,7 @@ const SLOW: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", 
 const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "Dart", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
 const NET: Tools = &["ip", "nft", "faketime", "Java", "Maven"];
-const PRODUCTION: Tools = &["ip", "Java", "Maven", "Python", "nginx", "OpenSSL", "systemd", "Prometheus"];
+const PRODUCTION: Tools = &["ip", "Java", "Maven", "Python", "HAProxy", "OpenSSL", "systemd", "Prometheus"];
 const OBSERVE: Tools = &["Prometheus", "Redis", "Java", "Maven"];
 
 impl Stage {

@@ -109,6 +109,7 @@ pub fn deploy() -> Result<Tally> {
     let mut tally = run_and_tally(browser_suite("deploy")?.env("HUBBUB_BIN", &node))?;
     for name in [
         "machine",
+        "nginx",
         "backup",
         "chart",
         "chart_settings",

@@ -103,8 +103,8 @@ impl Balancing {
         for node in round.paused {
             tracing::warn!(
                 node = node.0,
-                "reconnecting clients do not reach a node, so fewer are moved; use a least-connections load balancer, or set \
-                 cluster.client_origin on every node, or set cluster.balance_connections to false"
+                "reconnecting clients do not reach a node, so fewer are moved; use a least-connections load balancer that polls \
+                 /readyz, or set cluster.client_origin on every node, or set cluster.balance_connections to false"
             );
         }
         let targets: Targets = round.targets.iter().map(|(node, count)| (origins.get(node).cloned().flatten(), *count)).collect();
