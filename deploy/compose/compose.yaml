@@ -1,6 +1,6 @@
-# Hubbub on one machine. Choose a storage profile, then add optional ones:
+# Hubbub on one machine. To add an optional profile, also name a storage profile: core, scylla or cassandra.
 #
-#   docker compose --profile core up -d                                 embedded store
+#   docker compose up -d                                                embedded store, like --profile core
 #   docker compose --profile scylla up -d                               ScyllaDB (see docs/operate/scylladb.md for its licence)
 #   docker compose --profile cassandra up -d                            Cassandra
 #   docker compose --profile scylla --profile s3 --profile opensearch up -d    a bucket and a shared index (see services.env)
@@ -62,7 +62,8 @@ x-on-scylla: &on-scylla
 services:
   node:
     <<: *node
-    profiles: [core]
+    # Compose selects the empty name when no profile is given.
+    profiles: [core, ""]
     environment: *settings
 
   node-on-cassandra:
@@ -228,8 +229,12 @@ services:
       # Alerts link to the runbooks that Prometheus serves.
       - --web.console.templates=/etc/prometheus/consoles
       - --web.external-url=http://127.0.0.1:9095
+    # Mounted one by one, because Docker Desktop can fail to mount targets.yml inside another bind mount.
     volumes:
-      - ../../monitoring/prometheus:/etc/prometheus:ro
+      - ../../monitoring/prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ../../monitoring/prometheus/rules.yml:/etc/prometheus/rules.yml:ro
+      - ../../monitoring/prometheus/alerts.yml:/etc/prometheus/alerts.yml:ro
+      - ../../monitoring/prometheus/consoles:/etc/prometheus/consoles:ro
       - ./targets.yml:/etc/prometheus/targets.yml:ro
       - prometheus:/prometheus
 

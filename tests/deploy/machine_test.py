@@ -70,6 +70,8 @@ class Compose(unittest.TestCase):
         self.file = yaml.safe_load(interpolated(COMPOSE.read_text(encoding="utf-8")))
 
     def test_the_file_is_one_as_compose_has_them(self):
+        # The specification has no default profile. compose.test.ts checks that Docker Compose takes the empty name for one.
+        self.file["services"]["node"]["profiles"].remove("")
         compose = compose_spec.PyCompose.from_yaml(yaml.safe_dump(self.file))
         compose.validate()
         compose.to_spec()
@@ -91,7 +93,7 @@ class Compose(unittest.TestCase):
 
     def test_each_storage_profile_builds_the_image_once_and_accepts_the_file_limit(self) -> None:
         builders = [service for service in self.file["services"].values() if "build" in service]
-        self.assertEqual(sorted(service["profiles"] for service in builders), [["cassandra"], ["core"], ["scylla"]])
+        self.assertEqual(sorted(service["profiles"] for service in builders), [["cassandra"], ["core", ""], ["scylla"]])
         self.assertEqual([service for service in builders if "ulimits" in service], [])
 
     def test_prometheus_retains_the_error_budget_window(self):
@@ -100,7 +102,18 @@ class Compose(unittest.TestCase):
 
     def test_every_file_of_its_folder_that_it_mounts_is_there(self):
         sources = [volume.split(":")[0] for service in self.file["services"].values() for volume in service.get("volumes", [])]
-        self.assertEqual([source for source in sources if source.startswith("./") and not (COMPOSE.parent / source).exists()], [])
+        self.assertEqual([source for source in sources if source.startswith(".") and not (COMPOSE.parent / source).exists()], [])
+
+    def test_no_mount_is_inside_another(self) -> None:
+        for service in self.file["services"].values():
+            targets = [volume.split(":")[1] for volume in service.get("volumes", [])]
+            self.assertEqual([inner for inner in targets for outer in targets if inner.startswith(f"{outer}/")], [])
+
+    def test_prometheus_has_every_file_that_its_configuration_names(self) -> None:
+        config = yaml.safe_load((ROOT / "monitoring/prometheus/prometheus.yml").read_text(encoding="utf-8"))
+        names = ["prometheus.yml", *config["rule_files"], *config["scrape_configs"][0]["file_sd_configs"][0]["files"]]
+        targets = [volume.split(":")[1] for volume in self.file["services"]["prometheus"]["volumes"]]
+        self.assertEqual([name for name in names if f"/etc/prometheus/{name}" not in targets], [])
 
 
 if __name__ == "__main__":

@@ -11,17 +11,33 @@ import { program } from '../src/program';
 const SOURCE = resolve(import.meta.dirname, '../../../deploy/compose');
 const NODES = ['node', 'node-on-cassandra', 'schema', 'node-on-scylla', 'schema-on-scylla'];
 
-function environments(dotenv: string[], shell: Record<string, string>): Record<string, string>[] {
+function runCompose(args: string[], dotenv: string[], shell: Record<string, string>): string {
   const cwd = mkdtempSync(join(tmpdir(), 'hubbub-compose-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   for (const name of ['compose.yaml', 'variables.env', 'signup-variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
   if (dotenv.length > 0) writeFileSync(join(cwd, '.env'), dotenv.join('\n'));
   const [compose, env] = [condaProgram('docker-compose=5.5', 'docker-compose'), { PATH: process.env.PATH, HOME: cwd, ...shell }];
-  const { services } = JSON.parse(execFileSync(compose, ['--profile', '*', 'config', '--format', 'json'], { cwd, env, encoding: 'utf8' }));
+  return execFileSync(compose, args, { cwd, env, encoding: 'utf8' });
+}
+
+function environments(dotenv: string[], shell: Record<string, string>): Record<string, string>[] {
+  const { services } = JSON.parse(runCompose(['--profile', '*', 'config', '--format', 'json'], dotenv, shell));
   return NODES.map((name) => services[name].environment);
 }
 
 const printedConfig = (env: Record<string, string>) => execFileSync(program(), ['config', 'print'], { env, encoding: 'utf8' });
+
+test.each([
+  [[], [], ['node']],
+  [['core'], [], ['node']],
+  [['core', 'redis'], [], ['node', 'redis']],
+  [['observability'], [], ['grafana', 'prometheus']],
+  [['cassandra'], [], ['cassandra', 'node-on-cassandra', 'schema']],
+  [[], ['COMPOSE_PROFILES=scylla'], ['node-on-scylla', 'schema-on-scylla', 'scylla']],
+])('the profiles %j and the .env %j select %j', (profiles: string[], dotenv: string[], services: string[]) => {
+  const selected = runCompose([...profiles.flatMap((name) => ['--profile', name]), 'config', '--services'], dotenv, {});
+  expect(selected.trim().split('\n').sort()).toEqual(services);
+});
 
 test('settings in .env and in the shell reach every node', () => {
   const key = Buffer.alloc(32, 7).toString('base64');
