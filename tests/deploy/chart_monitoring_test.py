@@ -60,6 +60,11 @@ class Monitoring(unittest.TestCase):
         links = {rule["annotations"]["runbook_url"] for rule in rules(objects) if "alert" in rule}
         self.assertEqual(links, {f"https://git.example/docs/runbooks/{path.name}" for path in ROOT.glob("docs/runbooks/Hubbub*.md")})
 
+    def test_the_overview_links_to_the_same_runbooks(self) -> None:
+        objects = rendered({"grafanaDashboards": {"enabled": True}, "prometheusRule": {"runbookUrl": "https://git.example/runbooks/"}})
+        (overview,) = (each["data"]["hubbub-overview.json"] for each in objects if each["metadata"]["name"].endswith("-overview"))
+        self.assertIn('"url":"https://git.example/runbooks/${__data.fields.alertname}.md"', overview)
+
     def test_dashboards_arrive_unchanged(self) -> None:
         self.assertEqual(dashboards({}), [])
         found = {}

@@ -146,7 +146,7 @@ serviceMonitor:
 prometheusRule:
   enabled: false
   labels: {}
-  # The URL of docs/runbooks in your copy of the repository. Without it, an alert's runbook_url is only a path.
+  # The URL of docs/runbooks in your copy of the repository. The runbook links of alerts and dashboards need it.
   runbookUrl: ""
 
 # ConfigMaps for Grafana's dashboard sidecar. The dashboards cover every installation, so enable this in one release per Grafana.

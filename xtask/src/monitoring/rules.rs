@@ -147,7 +147,15 @@ impl Objective {
             let ratio = format!("sum_over_time({bad}[{window}]) / (sum_over_time({all}[{window}]) > 0)");
             recorded(self.ratio(window), ratio)
         }));
+        rules.push(self.budget_left(&all));
         rules
+    }
+
+    /// The 30-day ratio covers only the time that has data, so it is weighted by that time's share of the 30 days.
+    fn budget_left(&self, all: &str) -> Rule {
+        let covered = format!("(count_over_time({all}[30d:5m]) or 0 * {all}) / (30 * 24 * 12)");
+        let spent = format!("{} / {} * {covered}", self.ratio("30d"), self.budget());
+        recorded(format!("hubbub:{}:budget_left", self.name), format!("clamp_min(1 - {spent}, 0)"))
     }
 
     fn alerting(&self) -> [Rule; 2] {

@@ -19,6 +19,9 @@ pub struct Column {
     /// Regular expressions for the whole cell, each with a background: green, orange or red. The first match applies.
     #[serde(default)]
     pub colours: Vec<(String, String)>,
+    /// The URL that a cell opens in Grafana. `${__data.fields.LABEL}` stands for a label of its row.
+    #[serde(skip_serializing)]
+    pub link: Option<String>,
 }
 
 /// `lines` are the panel's legends and queries.
@@ -67,6 +70,8 @@ impl Column {
         let mut properties = vec![property("noValue", json!("-"))];
         properties.extend(self.unit.as_ref().map(|unit| property("unit", json!(unit))));
         properties.extend(self.width.map(|width| property("custom.width", json!(width))));
+        let links = |url: &String| json!([{ "title": self.title, "url": url, "targetBlank": true }]);
+        properties.extend(self.link.as_ref().map(|url| property("links", links(url))));
         if !self.colours.is_empty() {
             let mapping = |(pattern, colour): &(String, String)| {
                 let options = json!({ "pattern": pattern, "result": { "color": format!("dark-{colour}") } });

@@ -100,6 +100,9 @@ groups:
       - record: hubbub:delivery_bad:ratio_rate30d
         expr: |-
           sum_over_time(hubbub:delivery_bad:rate5m[30d]) / (sum_over_time(hubbub:delivery_all:rate5m[30d]) > 0)
+      - record: hubbub:delivery:budget_left
+        expr: |-
+          clamp_min(1 - hubbub:delivery_bad:ratio_rate30d / 0.01 * (count_over_time(hubbub:delivery_all:rate5m[30d:5m]) or 0 * hubbub:delivery_all:rate5m) / (30 * 24 * 12), 0)
       - record: hubbub:availability:budget
         expr: |-
           0 * hubbub:nodes_up:count + 0.001
@@ -136,3 +139,6 @@ groups:
       - record: hubbub:availability_bad:ratio_rate30d
         expr: |-
           sum_over_time(hubbub:availability_bad:rate5m[30d]) / (sum_over_time(hubbub:availability_all:rate5m[30d]) > 0)
+      - record: hubbub:availability:budget_left
+        expr: |-
+          clamp_min(1 - hubbub:availability_bad:ratio_rate30d / 0.001 * (count_over_time(hubbub:availability_all:rate5m[30d:5m]) or 0 * hubbub:availability_all:rate5m) / (30 * 24 * 12), 0)

@@ -79,6 +79,11 @@ spec:
 {{- end }}
 {{- if (.Values.grafanaDashboards).enabled }}
 {{- range $path, $text := .Files.Glob "dashboards/*.json" }}
+{{- $json := toString $text }}
+{{- with $.Values.prometheusRule.runbookUrl }}
+  {{- $alert := "${__data.fields.alertname}" }}
+  {{- $json = replace (print "http://127.0.0.1:9095/consoles/runbooks.html#" $alert) (printf "%s/%s.md" (trimSuffix "/" .) $alert) $json }}
+{{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -93,6 +98,6 @@ metadata:
   {{- end }}
 data:
   # The sidecar writes the files of all applications into one directory.
-  hubbub-{{ base $path }}: {{ toString $text | quote }}
+  hubbub-{{ base $path }}: {{ quote $json }}
 {{- end }}
 {{- end }}

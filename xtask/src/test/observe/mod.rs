@@ -62,7 +62,7 @@ pub fn test_rules() -> Result<()> {
     let promtool = |arguments: &[&str]| run::capture(Command::new("promtool").current_dir(folder).args(arguments));
     promtool(&["check", "config", "prometheus.yml"])?;
     promtool(&["test", "rules", "alerts_test.yml", "../tests/faults.yml", "../tests/panels.yml"])?;
-    promtool(&["test", "rules", "../tests/discovery.yml", "../tests/names.yml", "../tests/push.yml"])?;
+    promtool(&["test", "rules", "../tests/budget.yml", "../tests/discovery.yml", "../tests/names.yml", "../tests/push.yml"])?;
     Ok(())
 }
 
