@@ -57,12 +57,14 @@ final class _Participant {
         );
         return {'user': ?_user};
       case {'op': 'send', 'room': final String room, 'text': final String text}:
-        return {'seq': await client.send(room, text)};
+        return {'seq': await client.send(room, text, custom: command['custom'] as Json?)};
+      case {'op': 'signal', 'room': final String room, 'kind': final String kind, 'data': final String data}:
+        return {'sent': client.signal(room, kind, data)};
       case {'op': 'history', 'room': final String room, 'limit': final int limit}:
         final page = await client.history(room, before: command['before'] as int?, limit: limit);
         return {
           'messages': [
-            for (final message in page.messages) {..._header(message), 'text': message.text},
+            for (final message in page.messages) {..._header(message), ..._content(message)},
           ],
           'before': page.before,
         };
@@ -93,9 +95,9 @@ final class _Participant {
     if (event is! Message && !_hasChanges) return;
     void emit(String kind, Json fields) => _emit(kind, {..._header(event), ...fields});
     switch (event) {
-      case Message(:final text):
+      case Message():
         _received[(event.room, event.seq)] = event;
-        emit('message', {'text': text});
+        emit('message', _content(event));
       case MessageEdited(:final target, :final text, :final custom):
         emit(text == null ? 'edit_custom' : 'edit', {'target': target, 'text': ?text, 'custom': ?custom});
       case MessageDeleted(:final target):
@@ -110,6 +112,10 @@ final class _Participant {
     switch (notice) {
       case Receipt(:final room, :final user, :final read) when user != _user && read > 0:
         _emit('read', {'room': room, 'user': user, 'seq': read});
+      case RoomSignal(:final room, :final user, :final kind, :final data):
+        _emit('signal', {'room': room, 'user': user, 'kind': kind, 'data': data});
+      case Refused(:final cause):
+        _emit('refused', {'code': cause.code});
       case Typing(:final room, :final users):
         final before = _typists[room] ?? [];
         _typists[room] = users;
@@ -142,6 +148,13 @@ Json _header(RoomEvent event) => {
   'seq': event.seq,
   'user': event.user,
   'at': event.at.millisecondsSinceEpoch,
+};
+
+Json _content(Message message) => {
+  'text': message.text,
+  'custom': ?message.custom,
+  if (message.imported) 'imported': true,
+  if (message.silent) 'silent': true,
 };
 
 void _write(Json line) => stdout.add(utf8.encode('${jsonEncode(line)}\n'));

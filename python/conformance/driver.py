@@ -20,6 +20,7 @@ from hubbub.realtime import (
     ReadMarker,
     RealtimeClient,
     RealtimeError,
+    Refused,
     RoomEvent,
     Typing,
 )
@@ -30,7 +31,9 @@ def write(line: Json) -> None:
 
 
 def describe(message: Message) -> Json:
-    return {"seq": message.seq, "user": message.user, "text": message.text, "at": message.at}
+    optional = {"custom": message.custom, "imported": message.imported, "silent": message.silent}
+    fields = {"seq": message.seq, "user": message.user, "text": message.text, "at": message.at}
+    return fields | {name: value for name, value in optional.items() if value}
 
 
 def fetch_token(url: str) -> str:
@@ -67,9 +70,13 @@ class Driver:
                 await client.__aenter__()
                 self.tasks.create_task(self.report_events(client.events() if self.has_changes else client.messages()))
                 self.tasks.create_task(self.report_notices())
+                self.tasks.create_task(self.report_member_signals())
+                self.tasks.create_task(self.report_backend_signals())
                 return {"user": client.user} if client.user else {}
             case "send":
-                return {"seq": (await client.send(command["room"], command["text"])).seq}
+                return {"seq": (await client.send(command["room"], command["text"], custom=command.get("custom"))).seq}
+            case "signal":
+                return {"sent": await client.signal(command["room"], command["kind"], command["data"])}
             case "history":
                 page = await client.history(command["room"], before=command.get("before"), limit=command["limit"])
                 return {"messages": [describe(message) for message in page.messages], "before": page.before}
@@ -98,7 +105,7 @@ class Driver:
                 match event:
                     case Message():
                         self.received[event.room, event.seq] = event
-                        report("message", text=event.text)
+                        report("message", **describe(event))
                     case Edit(text=str()):
                         report("edit", target=event.target, text=event.text)
                     case Edit(custom=dict()):
@@ -110,6 +117,16 @@ class Driver:
         except RealtimeError as error:
             self.report("closed", code=error.code)
 
+    async def report_member_signals(self) -> None:
+        with suppress(RealtimeError):
+            async for signal in self.client.member_signals():
+                self.report("signal", room=signal.room, user=signal.user, kind=signal.kind, data=signal.data)
+
+    async def report_backend_signals(self) -> None:
+        with suppress(RealtimeError):
+            async for signal in self.client.signals():
+                self.report("signal", room=signal.room, user=None, kind=signal.kind, data=signal.data)
+
     async def report_notices(self) -> None:
         typing: defaultdict[str, set[str]] = defaultdict(set)
         with suppress(RealtimeError):
@@ -117,6 +134,8 @@ class Driver:
                 match notice:
                     case ReadMarker(room, user, seq):
                         self.report("read", room=room, user=user, seq=seq)
+                    case Refused(error):
+                        self.report("refused", code=error.code)
                     case Typing(room, users):
                         for user in typing[room] ^ set(users):
                             self.report("typing", room=room, user=user, on=user in users)

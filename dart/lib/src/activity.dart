@@ -60,8 +60,10 @@ final class Activity {
     _socket?.send('typing', {'room': room, 'on': on});
   }
 
-  void signal(String room, String kind, String data) =>
-      _socket?.send('signal', {'room': room, 'kind': kind, 'data': data});
+  bool signal(String room, String kind, String data) {
+    _socket?.send('signal', {'room': room, 'kind': kind, 'data': data});
+    return _socket != null;
+  }
 
   Future<bool> floatingReactions(String room, String data) async {
     try {

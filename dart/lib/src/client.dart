@@ -188,10 +188,12 @@ final class HubbubClient {
   /// Reports that the user is typing, or has stopped. Call it on every keystroke: it is throttled, and skipped offline.
   void typing(String room, {bool on = true}) => _session.activity.typing(checkedId(room), on: on);
 
-  /// Sends up to 4 KiB to the room's other connections. A signal is not stored, and is skipped offline.
-  void signal(String room, String kind, String data) {
+  /// Sends up to 4 KiB to the room's other connections, in order and without storing it.
+  ///
+  /// While offline, nothing is sent and the result is false. If the server refuses it, [notices] emits [Refused].
+  bool signal(String room, String kind, [String data = '']) {
     RangeError.checkValueInInterval(utf8.encode(kind + data).length, 0, 4096, 'the size of kind and data');
-    _session.activity.signal(checkedId(room), kind, data);
+    return _session.activity.signal(checkedId(room), kind, data);
   }
 
   /// Uploads the [size] bytes of [content] to attach with [send]. [onProgress] gets the bytes stored, after each MiB.

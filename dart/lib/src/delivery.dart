@@ -82,7 +82,7 @@ final class JoinSearch {
   /// Returns the `seq` after which delivery starts, or null if the search needs another page.
   int? read(List<RoomEvent> events) {
     for (final event in events.reversed) {
-      final isOld = _since == null || event.at.isBefore(_since);
+      final isOld = _since == null || event.storedAt.isBefore(_since);
       final isMember = _membership(event, _user);
       if (event.seq <= _delivered || (_start != null && (isOld || isMember == false))) return _start ?? _delivered;
       if (isMember == true) _start = event.seq - 1;

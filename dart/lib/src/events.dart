@@ -9,7 +9,7 @@ sealed class RoomEvent {
     : room = event.room,
       seq = event.seq,
       ordinal = event.get('ordinal'),
-      at = event.time('at'),
+      storedAt = event.time('at'),
       user = event.get('user'),
       cmid = event.get('cmid');
 
@@ -20,7 +20,12 @@ sealed class RoomEvent {
 
   /// The number of messages in the room up to and including this event.
   final int ordinal;
-  final DateTime at;
+
+  /// When the server stored the event.
+  final DateTime storedAt;
+
+  /// The time to display: [storedAt], or the original time of an imported message.
+  DateTime get at => storedAt;
 
   /// The ID of the user who caused the event.
   final String user;
@@ -37,9 +42,11 @@ final class Message extends RoomEvent {
       custom = body.get('custom'),
       attachments = body.list<Json>('attachments').map(Attachment.fromJson).toList(),
       encrypted = body['encrypted'] != null,
+      silent = body['silent'] == true,
+      _originalTime = body.get<Json?>('origin')?.time('at'),
       super._();
 
-  /// Markdown.
+  /// Markdown. It can be empty if there are attachments or custom data.
   final String text;
 
   /// The `seq` of the message that this one answers.
@@ -52,6 +59,16 @@ final class Message extends RoomEvent {
 
   /// Whether the content is end-to-end encrypted, in which case this package cannot read it.
   final bool encrypted;
+
+  /// Whether the backend sent it without an unread count or a notification.
+  final bool silent;
+  final DateTime? _originalTime;
+
+  /// Whether it comes from another system's history. A bot should not answer it.
+  bool get imported => _originalTime != null;
+
+  @override
+  DateTime get at => _originalTime ?? storedAt;
 }
 
 /// The message whose `seq` is [target] has a new [text] or new [custom] data. A null field is unchanged.

@@ -128,6 +128,13 @@ final class Retrying implements Notice {
   final HubbubException cause;
 }
 
+/// The server refused a frame that has no response, such as a signal. The client does not send it again.
+final class Refused implements Notice {
+  const Refused(this.cause);
+
+  final HubbubException cause;
+}
+
 /// The notices in a frame for the user [me].
 List<Notice> readNotices(String type, Json body, String? me) => switch (type) {
   'typing' => [Typing(body.room, body.list<String>('users')..remove(me))],
@@ -148,6 +155,7 @@ List<Notice> readNotices(String type, Json body, String? me) => switch (type) {
   'signal' => [
     RoomSignal(body.room, body['user'] == systemUser ? null : body.get('user'), body.get('kind'), body.get('data')),
   ],
+  'error' => [Refused(readError(body))],
   'authors' => [Authors(body.room, body.authors)],
   'reaction_totals' => [ReactionTotals(body.room, body.totals)],
   'viewers' => [ViewerCount(body.room, body.get('count'))],

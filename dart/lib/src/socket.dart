@@ -8,17 +8,6 @@ import 'scope.dart';
 import 'transport.dart';
 import 'wire.dart';
 
-const _temporaryCodes = {
-  'out_of_order',
-  'busy',
-  'rate_limited',
-  'unavailable',
-  'read_only',
-  'draining',
-  'too_many_connections',
-  'internal',
-};
-
 typedef _Call = ({Completer<Json> result, void Function(Json)? onResponse});
 
 final class Socket {
@@ -144,16 +133,10 @@ final class Socket {
       case 'snapshot':
         _respond(_subscribeId, body);
       case 'error':
-        final code = body.get<String>('code');
-        final error = _lastError = HubbubException(
-          code,
-          body.get<String?>('message') ?? '',
-          temporary: _temporaryCodes.contains(code),
-          retryAfter: body.milliseconds('retry_after_ms'),
-          reason: body.get('reason'),
-        );
+        final error = _lastError = readError(body);
         // The user is in too many rooms. The close code that follows does not say so.
-        if (!isEstablished && body['id'] == 0 && code == 'too_long') throw error;
+        if (!isEstablished && body['id'] == 0 && error.code == 'too_long') throw error;
+        if (isEstablished && body['id'] == 0) return _onFrame(this, type, body);
         _unanswered(body['id'])?.result.completeError(error);
       default:
         _onFrame(this, type, body);

@@ -79,3 +79,23 @@ String newId() {
   final variant = '89ab'[_random.nextInt(4)];
   return '${time.substring(0, 8)}-${time.substring(8)}-7${digits(3)}-$variant${digits(3)}-${digits(12)}';
 }
+
+const _temporaryCodes = {
+  'out_of_order',
+  'busy',
+  'rate_limited',
+  'unavailable',
+  'read_only',
+  'draining',
+  'too_many_connections',
+  'internal',
+};
+
+/// Reads an `error` frame.
+HubbubException readError(Json body) => HubbubException(
+  body.get('code'),
+  body.get<String?>('message') ?? '',
+  temporary: _temporaryCodes.contains(body['code']),
+  retryAfter: body.milliseconds('retry_after_ms'),
+  reason: body.get('reason'),
+);

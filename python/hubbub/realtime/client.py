@@ -14,7 +14,7 @@ from .errors import RealtimeError
 from .events import history_page
 from .inbox import InboxPage, inbox_page
 from .link import encode
-from .models import HistoryPage, Message, Notice, Positions, RoomEvent, RoomSignal, RoomView, Sent, Subscription
+from .models import HistoryPage, MemberSignal, Message, Notice, Positions, RoomEvent, RoomSignal, RoomView, Sent, Subscription
 from .outbox import uuid7
 from .session import Session
 from .stream import StreamWriter
@@ -127,7 +127,7 @@ class RealtimeClient:
         return _Stream(self._session, self._session.delivery.queue, self._take_event)
 
     def notices(self) -> AsyncIterator[Notice]:
-        """Iterate over button clicks, typing, read markers, closed rooms and retried failures. Only the latest 1,000 are kept."""
+        """Iterate over button clicks, typing, read markers, closed rooms, refusals and retried failures. Only the latest 1,000 are kept."""
         return _Stream(self._session, self._session.notices, self._session.notices.popleft)
 
     def view(self, room: str) -> RoomView | None:
@@ -142,6 +142,10 @@ class RealtimeClient:
         """Iterate over the backend's signals and floating reactions. They are never replayed, and only the latest 1,000 are kept."""
         return _Stream(self._session, self._session.signals, self._session.signals.popleft)
 
+    def member_signals(self) -> AsyncIterator[MemberSignal]:
+        """Iterate over the signals of members' other connections. They are never replayed, and only the latest 1,000 are kept."""
+        return _Stream(self._session, self._session.member_signals, self._session.member_signals.popleft)
+
     async def send(self, room: str, text: str, *, reply: int | None = None, thread: int | None = None, custom: Json | None = None) -> Sent:
         """Post a message exactly once, and return when it is stored. Calls for one room are stored in the order in which they start.
 
@@ -149,7 +153,7 @@ class RealtimeClient:
 
         Args:
             room: The room's id.
-            text: Markdown of up to 16 KiB.
+            text: Markdown of up to 16 KiB. It may be empty if there is `custom` data.
             reply: The `seq` of the message to answer.
             thread: The `seq` of a thread's first message.
             custom: Your own data, as a JSON object.
@@ -213,6 +217,21 @@ class RealtimeClient:
         body = {"room": checked_id(room, "room"), "on": bool(on)}
         if (link := self._connection.link) and link.is_ready:
             link.send("typing", body)
+
+    async def signal(self, room: str, kind: str, data: str = "") -> bool:
+        """Send a `kind` of up to 80 bytes and its `data`, 4 KiB in all, to the room's other connections without storing it.
+
+        Signals to one room keep their order. While offline, nothing is sent and the result is False. A refusal is a `Refused` notice.
+        """
+        self._require_user()
+        if not isinstance(kind, str) or not isinstance(data, str):
+            raise TypeError("kind and data must be strings; encode other data with json.dumps")
+        body = {"room": checked_id(room, "room"), "kind": kind, "data": data}
+        _checked_frame("signal", body)
+        if not ((link := self._connection.link) and link.is_ready):
+            return False
+        link.send("signal", body)
+        return True
 
     async def send_floating_reactions(self, room: str, counts: Mapping[str, int]) -> bool:
         """Show up to 10 reactions, as counts by emoji, without storing them. Add up the user's taps, and call it at most every 500 ms.

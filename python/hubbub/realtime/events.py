@@ -4,6 +4,7 @@ import json
 from dataclasses import replace
 
 from ..models import SYSTEM_USER, Json
+from .errors import error_of
 from .models import (
     Authors,
     ButtonClick,
@@ -11,10 +12,12 @@ from .models import (
     Edit,
     HistoryDropped,
     HistoryPage,
+    MemberSignal,
     Message,
     Notice,
     Reaction,
     ReadMarker,
+    Refused,
     RoomEvent,
     RoomSignal,
     Typing,
@@ -32,13 +35,16 @@ def message_of(event: Json) -> Message | None:
     if body is None:
         return None
     return Message(
-        **{name: event[name] for name in ("room", "seq", "ordinal", "at", "user", "cmid")},
+        **{name: event[name] for name in ("room", "seq", "ordinal", "user", "cmid")},
+        at=body.get("origin", event)["at"],
         text=body["text"],
         reply=body.get("reply"),
         thread=body.get("thread", {}).get("root"),
         custom=body.get("custom"),
         attachments=tuple(body.get("attachments", ())),
         encrypted="encrypted" in body,
+        imported="origin" in body,
+        silent=body.get("silent", False),
     )
 
 
@@ -103,7 +109,7 @@ def history_page(frame: Json) -> HistoryPage:
 
 
 def notices_of(kind: str, frame: Json, user: str | None) -> list[Notice]:
-    """Return what an ephemeral frame tells about other users."""
+    """Return what an ephemeral frame, or an error without a request, tells the application."""
     if kind == "typing":
         others = tuple(each for each in frame["users"] if each != user)
         return [Typing(frame["room"], others, frame["count"] - (user in frame["users"]))]
@@ -114,13 +120,15 @@ def notices_of(kind: str, frame: Json, user: str | None) -> list[Notice]:
         return [ButtonClick(**{name: click[name] for name in ("id", "room", "seq", "button", "user")})]
     if kind == "authors":
         return [Authors(frame["room"], _names(frame))]
+    if kind == "error":
+        return [Refused(error_of(frame))]
     return []
 
 
-def signal_of(frame: Json) -> RoomSignal | None:
-    """Convert a `signal` frame of the backend, or one with floating reactions. A member could imitate either, so the sender is checked."""
+def signal_of(frame: Json) -> RoomSignal | MemberSignal | None:
+    """Convert a `signal` frame. A member could imitate the backend or floating reactions, so the sender decides the type."""
     if frame["user"] != SYSTEM_USER:
-        return None
+        return MemberSignal(frame["room"], frame["user"], frame["kind"], frame["data"])
     if frame["kind"] == "floating_reactions":
         return RoomSignal(frame["room"], frame["kind"], frame["data"], json.loads(frame["data"])["counts"])
     return RoomSignal(frame["room"], frame["kind"], frame["data"], {}) if frame["kind"].startswith("app.") else None

@@ -179,6 +179,8 @@ class Link:
             # The user is in too many rooms. The close code that follows does not say so.
             if number == 0 and reply.code == "too_long":
                 raise reply
+        if number == 0 and kind == "error" and self.is_ready:
+            return self._on_frame(kind, body)
         if number not in self._pending:
             return
         if kind == "ok" and self._pending[number].kind == "subscribe":

@@ -15,15 +15,17 @@ class Message:
         room: The room's id.
         seq: The position among the room's events. Other events, such as reactions, take numbers too.
         ordinal: The number of messages in the room up to this one.
-        at: When the server stored it, in Unix milliseconds.
+        at: When it was sent, in Unix milliseconds. For an `imported` message, that is its original time.
         user: The author's id.
         cmid: The sender's idempotency key.
-        text: Markdown, or a placeholder if `encrypted`.
+        text: Markdown, or a placeholder if `encrypted`. It can be empty if there are attachments or custom data.
         reply: The `seq` of the message that this one answers.
         thread: The `seq` of the first message of its thread.
         custom: The application's own data.
         attachments: The attached files, as the protocol describes them.
         encrypted: Whether it is end-to-end encrypted. This client cannot decrypt it.
+        imported: Whether it comes from another system's history. A bot should not answer it.
+        silent: Whether the backend sent it without an unread count or a notification.
     """
 
     room: str
@@ -38,6 +40,8 @@ class Message:
     custom: Json | None = field(default=None, hash=False)
     attachments: tuple[Json, ...] = field(default=(), hash=False)
     encrypted: bool = False
+    imported: bool = False
+    silent: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,6 +166,16 @@ class RoomSignal:
 
 
 @dataclass(frozen=True, slots=True)
+class MemberSignal:
+    """A signal that the member `user` sent with `signal`. The sender chooses `kind` and `data` freely, so validate both."""
+
+    room: str
+    user: str
+    kind: str
+    data: str
+
+
+@dataclass(frozen=True, slots=True)
 class Positions:
     """Where a later client can continue. Store `dataclasses.asdict(positions)` as JSON.
 
@@ -227,6 +241,13 @@ class Retrying:
 
 
 @dataclass(frozen=True, slots=True)
+class Refused:
+    """The server refused a frame that has no response, such as a signal. The client does not send it again."""
+
+    error: RealtimeError
+
+
+@dataclass(frozen=True, slots=True)
 class ButtonClick:
     """`user` clicked the `button` of this bot's message at `seq`. A repeated request has the same `id`."""
 
@@ -237,5 +258,5 @@ class ButtonClick:
     user: str
 
 
-Notice = ButtonClick | Typing | ReadMarker | Authors | RoomClosed | InstallationChanged | Retrying
+Notice = ButtonClick | Typing | ReadMarker | Authors | RoomClosed | InstallationChanged | Retrying | Refused
 """What `RealtimeClient.notices` yields. Later versions may add types."""

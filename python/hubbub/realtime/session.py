@@ -14,7 +14,7 @@ from .delivery import Delivery, Replay
 from .errors import RealtimeError
 from .events import notices_of, signal_of
 from .link import Link
-from .models import InstallationChanged, Notice, Positions, Retrying, RoomSignal, Sent
+from .models import InstallationChanged, MemberSignal, Notice, Positions, Retrying, RoomSignal, Sent
 from .outbox import Outbox, Post
 from .subscriptions import Subscriptions
 from .views import Views
@@ -30,6 +30,7 @@ class Session:
     ) -> None:
         self.notices: deque[Notice] = deque(maxlen=NOTICES_MAX)
         self.signals: deque[RoomSignal] = deque(maxlen=NOTICES_MAX)
+        self.member_signals: deque[MemberSignal] = deque(maxlen=NOTICES_MAX)
         self.views = Views()
         self.has_output = Signal()
         """Signals anything new for the application's iterators, and the end of the session."""
@@ -83,9 +84,8 @@ class Session:
             self._received(frame["events"] if kind == "events" else [frame])
         elif kind == "unsubscribed":
             self.subscriptions.end(frame["room"], frame["reason"])
-        elif kind == "signal" and (signal := signal_of(frame)):
-            self.signals.append(signal)
-            self.has_output.notify()
+        elif kind == "signal":
+            self._signalled(signal_of(frame))
         elif kind == "ready" and (lost := self.delivery.lost_read_markers(frame["rooms"])):
             self.connection.spawn(self._send_read_markers(lost))
         for notice in notices_of(kind, frame, self.delivery.user):
@@ -120,6 +120,13 @@ class Session:
     def stopped(self, error: RealtimeError) -> None:
         for settle in self._unsettled:
             settle(error)
+        self.has_output.notify()
+
+    def _signalled(self, signal: RoomSignal | MemberSignal | None) -> None:
+        if isinstance(signal, MemberSignal):
+            self.member_signals.append(signal)
+        elif signal:
+            self.signals.append(signal)
         self.has_output.notify()
 
     def _fetched(self, room: str, reply: Json | RealtimeError) -> None:

@@ -23,6 +23,13 @@ export interface Message {
   at: number;
 }
 
+/** What drivers add to a message that has them. */
+export interface MessageExtras {
+  custom?: object;
+  imported?: true;
+  silent?: true;
+}
+
 const NODES = 3;
 const ISSUER = 'conformance';
 const JWT_SECRET = randomUUID();
@@ -36,7 +43,7 @@ const UNLIMITED = '100000';
 
 export const messagesOf = (events: Event[]): Message[] =>
   events.flatMap(({ seq, user, at, body }) =>
-    typeof body === 'object' && 'message' in body ? { seq, user, text: body.message.text, at } : [],
+    typeof body === 'object' && 'message' in body ? { seq, user, text: body.message.text, at: body.message.origin?.at ?? at } : [],
   );
 
 export class Cluster {
@@ -131,12 +138,13 @@ export class Cluster {
    * outcome can store a text twice. Transcripts are compared with what was stored, so that does no harm.
    */
   async post(room: string, author: User, ...texts: string[]): Promise<number> {
-    const messages = texts.map((text) => ({
-      room,
-      user: author.id,
-      text,
-      key: texts.length <= KEYED_BATCH_MAX ? randomUUID() : undefined,
-    }));
+    const rows = texts.map((text) => ({ text, key: texts.length <= KEYED_BATCH_MAX ? randomUUID() : undefined }));
+    return this.postRows(room, author, rows);
+  }
+
+  /** Posts rows of a message batch in order, and returns the last seq. */
+  async postRows(room: string, author: User, rows: object[]): Promise<number> {
+    const messages = rows.map((row) => ({ room, user: author.id, ...row }));
     return (await this.batch('/v1/server/messages/batch', (done) => ({ messages: messages.slice(done) }))).seq!;
   }
 

@@ -2,19 +2,22 @@
 
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import type { Message } from './cluster';
+import type { Message, MessageExtras } from './cluster';
 
 export type DriverEvent =
-  | ({ event: 'message'; room: string } & Message)
+  | ({ event: 'message'; room: string } & Message & MessageExtras)
   | { event: 'edit' | 'edit_custom' | 'delete' | 'react'; room: string; seq: number; user: string; at: number; target: number }
   | { event: 'typing'; room: string; user: string; on: boolean }
   | { event: 'read'; room: string; user: string; seq: number }
+  | { event: 'signal'; room: string; user: string | null; kind: string; data: string }
+  | { event: 'refused'; code: string }
   | { event: 'closed'; code: string };
 
 interface Commands {
   start: [{ urls: string[]; changes?: boolean } & Partial<Record<'name' | 'password' | 'token_url', string>>, { user?: string }];
-  send: [{ room: string; text: string }, { seq: number }];
-  history: [{ room: string; limit: number; before?: number }, { messages: Message[]; before: number | null }];
+  send: [{ room: string; text: string; custom?: object }, { seq: number }];
+  signal: [{ room: string; kind: string; data: string }, { sent: boolean }];
+  history: [{ room: string; limit: number; before?: number }, { messages: (Message & MessageExtras)[]; before: number | null }];
   typing: [{ room: string; on: boolean }, object];
   read: [{ room: string; seq: number }, object];
   subscribe: [{ room?: string; name?: string; token?: string }, { room: string }];

@@ -1,7 +1,7 @@
 // The conformance driver of the TypeScript SDK. It runs beside an installed `@hubbub/sdk`; see docs/integrate/conformance.md.
 
 import { createInterface } from 'node:readline';
-import { Client, RequestError } from '@hubbub/sdk';
+import { Client, RequestError, watchSignal } from '@hubbub/sdk';
 import { RoomViewer } from '@hubbub/sdk/viewer';
 
 /** The error codes behind the final states of a `RoomViewer`. */
@@ -10,7 +10,7 @@ const VIEWER_ERRORS = { closed: 'not_found', banned: 'forbidden', expired: 'unau
 const CHANGES = ['edit', 'edit_custom', 'delete', 'react'];
 
 const write = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
-const fieldsOf = ({ seq, user, text, at }) => ({ seq, user, text, at });
+const fieldsOf = ({ seq, user, text, at, custom, imported, silent }) => ({ seq, user, text, at, custom, imported, silent });
 
 async function fetchToken(url) {
   const response = await fetch(url);
@@ -39,6 +39,9 @@ class Session {
     const client = (this.#client = new Client({ base: urls, getToken: token_url && (() => fetchToken(token_url)) }));
     const typists = new Map();
     client.on('message', (message) => this.#onMessage(message));
+    client.on('signal', (signal) => this.#emit('signal', signal));
+    watchSignal(client, 'app.test', (signal) => this.#emit('signal', { ...signal, user: null }));
+    client.on('error', ({ code }) => this.#emit('refused', { code }));
     if (changes) client.rooms.on('event', (event) => this.#onChange(event));
     client.on('said', ({ typing, read }) => {
       for (const { user, seq } of read?.marks ?? []) {
@@ -56,16 +59,20 @@ class Session {
     return { user: (await ready).user };
   }
 
-  async send({ room, text }) {
+  async send({ room, text, custom }) {
     const viewer = this.#viewers.get(room);
     if (viewer) return { seq: await viewer.post(text) };
-    const { seq } = await this.#client.stored(await this.#client.post(room, text));
+    const { seq } = await this.#client.stored(await this.#client.send(room, { text, custom }));
     return { seq };
   }
 
   async history({ room, limit, before }) {
     const page = await this.#client.history(room, { limit, before });
     return { messages: page.messages.map(fieldsOf), before: page.before };
+  }
+
+  signal({ room, kind, data }) {
+    return { sent: this.#client.signal(room, kind, data) };
   }
 
   typing({ room, on }) {

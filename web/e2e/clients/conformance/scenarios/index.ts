@@ -3,6 +3,7 @@
 import type { Scenario } from '../scene';
 import { basics } from './basics';
 import { changes } from './changes';
+import { customEvents } from './custom-events';
 import { delivery } from './delivery';
 import { heartbeats } from './heartbeats';
 import { moves } from './moves';
@@ -15,4 +16,4 @@ import { viewers } from './viewers';
 export const SCENARIOS: Record<string, Scenario> = { ...tokens, ...delivery, ...sends, ...viewers, ...rooms, ...basics };
 
 /** A driver from outside this repository may predate these, so it runs them only on request. */
-export const OPTIONAL_SCENARIOS: Record<string, Scenario> = { ...resumeTokens, ...changes, ...moves, ...heartbeats };
+export const OPTIONAL_SCENARIOS: Record<string, Scenario> = { ...resumeTokens, ...changes, ...customEvents, ...moves, ...heartbeats };

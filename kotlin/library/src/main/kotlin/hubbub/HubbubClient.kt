@@ -91,6 +91,12 @@ public class HubbubClient internal constructor(
     /** The backend's signals, and floating reactions. They are buffered like [notices], and never replayed. */
     public val signals: SharedFlow<RoomSignal> = session.signals.asSharedFlow()
 
+    /** What members' other connections send with [signal]. They are buffered like [notices], and never replayed. */
+    public val memberSignals: SharedFlow<MemberSignal> = session.memberSignals.asSharedFlow()
+
+    /** The server's refusals of frames that have no response, such as a [signal]. They are buffered like [notices]. */
+    public val refusals: SharedFlow<HubbubException> = session.refusals.asSharedFlow()
+
     /**
      * The new messages of the user's rooms and of subscribed rooms, including the user's own: each once, and in order within its room.
      *
@@ -136,7 +142,7 @@ public class HubbubClient internal constructor(
      * in the order of the calls. Cancelling the call withdraws the message, unless it was already transmitted.
      *
      * @param room The room's ID.
-     * @param text Markdown text of at most 16 KiB.
+     * @param text Markdown text of at most 16 KiB. It may be empty if there is [custom] data.
      * @param reply The `seq` of the message to answer.
      * @param thread The `seq` of the first message of the thread to post in.
      * @param custom Application-defined data of at most 4 KiB and 8 levels.
@@ -239,6 +245,23 @@ public class HubbubClient internal constructor(
         val id = roomId(room)
         requireUser()
         scope.launch { session.typing(id, on) }
+    }
+
+    /**
+     * Sends a signal to the room's other connections without storing it. Signals to one room keep the order of the calls.
+     * While offline, nothing is sent and the result is false. If the server refuses it, [refusals] emits the error.
+     *
+     * @param room The room's ID.
+     * @param kind The application's name for the signal, of at most 80 bytes.
+     * @param data Any text. With [kind], it may take 4 KiB.
+     */
+    public fun signal(room: String, kind: String, data: String = ""): Boolean {
+        val id = roomId(room)
+        requireUser()
+        require((kind + data).encodeToByteArray().size <= SIGNAL_BYTES_MAX) { "kind and data must not exceed 4 KiB together" }
+        if (!session.isConnected) return false
+        scope.launch { session.signal(id, kind, data) }
+        return true
     }
 
     /**
@@ -405,6 +428,8 @@ public class HubbubClient internal constructor(
 
 /** The protocol's 64 KiB for a frame, less the other fields of `post`. The server closes the connection over a larger frame. */
 private const val CONTENT_BYTES_MAX = 65_536 - 256
+
+private const val SIGNAL_BYTES_MAX = 4_096
 
 /** Far more than 10 emoji need, and far less than a frame. */
 private const val FLOATING_LENGTH_MAX = 1_024

@@ -11,14 +11,16 @@ import kotlinx.serialization.json.JsonObject
  * @property room The room's ID.
  * @property seq The message's position in its room. Other events also take positions, so the numbers are not consecutive.
  * @property ordinal The number of messages in the room up to and including this one.
- * @property at When the server stored the message, in Unix milliseconds.
+ * @property at When the message was sent, in Unix milliseconds. For an [imported] one, that is its original time.
  * @property user The author's ID.
- * @property text Markdown text.
+ * @property text Markdown text. It can be empty if there are attachments or custom data.
  * @property reply The `seq` of the message that this one answers.
  * @property thread The `seq` of the first message of the thread that this one belongs to.
  * @property custom Application-defined data.
  * @property attachments The attached files.
  * @property encrypted Whether the content is end-to-end encrypted, in which case this SDK cannot read it.
+ * @property imported Whether the message comes from another system's history. A bot should not answer it.
+ * @property silent Whether the backend sent it without an unread count or a notification.
  */
 public data class Message(
     val room: String,
@@ -32,7 +34,39 @@ public data class Message(
     val custom: JsonObject? = null,
     val attachments: List<Attachment> = emptyList(),
     val encrypted: Boolean = false,
-)
+    val imported: Boolean = false,
+    val silent: Boolean = false,
+) {
+    /** A message that is neither imported nor silent. Java callers and compiled programs need this signature. */
+    public constructor(
+        room: String,
+        seq: Long,
+        ordinal: Long,
+        at: Long,
+        user: String,
+        text: String,
+        reply: Long? = null,
+        thread: Long? = null,
+        custom: JsonObject? = null,
+        attachments: List<Attachment> = emptyList(),
+        encrypted: Boolean = false,
+    ) : this(room, seq, ordinal, at, user, text, reply, thread, custom, attachments, encrypted, false, false)
+
+    /** Keeps [imported] and [silent]. Java callers and compiled programs need this signature. */
+    public fun copy(
+        room: String = this.room,
+        seq: Long = this.seq,
+        ordinal: Long = this.ordinal,
+        at: Long = this.at,
+        user: String = this.user,
+        text: String = this.text,
+        reply: Long? = this.reply,
+        thread: Long? = this.thread,
+        custom: JsonObject? = this.custom,
+        attachments: List<Attachment> = this.attachments,
+        encrypted: Boolean = this.encrypted,
+    ): Message = Message(room, seq, ordinal, at, user, text, reply, thread, custom, attachments, encrypted, imported, silent)
+}
 
 /**
  * A file that is attached to a message.
@@ -119,6 +153,16 @@ public data class RoomView(
  * @property counts The floating reactions by emoji, and otherwise empty.
  */
 public data class RoomSignal(val room: String, val kind: String, val data: String, val counts: Map<String, Int>)
+
+/**
+ * A signal that a member sent with [HubbubClient.signal]. The sender chooses [kind] and [data] freely, so validate both.
+ *
+ * @property room The room's ID.
+ * @property user The sender's ID.
+ * @property kind The application's name for the signal.
+ * @property data What the member sent.
+ */
+public data class MemberSignal(val room: String, val user: String, val kind: String, val data: String)
 
 /**
  * How far the application has collected [HubbubClient.messages] or [HubbubClient.events]. Save it to continue after a restart.

@@ -12,7 +12,7 @@ public interface RoomEvent {
     /** The event's own position in its room. */
     public val seq: Long
 
-    /** When the server stored the event, in Unix milliseconds. */
+    /** When the server stored the event, or the original time of an imported message, in Unix milliseconds. */
     public val at: Long
 
     /** The ID of the user who caused the event. */

@@ -23,6 +23,8 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     val state = MutableStateFlow<ConnectionState>(if (isAnonymous) ConnectionState.Idle else ConnectionState.Connecting())
     val notices = MutableSharedFlow<Notice>(0, 1024, BufferOverflow.DROP_OLDEST)
     val signals = MutableSharedFlow<RoomSignal>(0, 1024, BufferOverflow.DROP_OLDEST)
+    val memberSignals = MutableSharedFlow<MemberSignal>(0, 1024, BufferOverflow.DROP_OLDEST)
+    val refusals = MutableSharedFlow<HubbubException>(0, 1024, BufferOverflow.DROP_OLDEST)
     val views = Views()
 
     /** Signals that [delivery] may have queued an event. */
@@ -45,6 +47,8 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     @Volatile
     var user: String? = null
         private set
+
+    val isConnected: Boolean get() = live.value != null
 
     fun report(notice: Notice) {
         notices.tryEmit(notice)
@@ -117,6 +121,10 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
         if (on && lastTyping?.let { it.first == room && timing.now() - it.second < TYPING_INTERVAL_MS } == true) return
         lastTyping = if (on) room to timing.now() else null
         socket.send("typing", fields("room" to room, "on" to on))
+    }
+
+    fun signal(room: String, kind: String, data: String) {
+        live.value?.send("signal", fields("room" to room, "kind" to kind, "data" to data))
     }
 
     /** Starts every fetch and send that is due, and wakes the collector. */
@@ -194,7 +202,8 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
             "pinned" -> views.pinned(body.decode())
             "viewers" -> views.viewers(body.decode())
             "viewer_options" -> views.options(body.decode())
-            "signal" -> body.decode<SignalFrame>().toSignal()?.let { signals.tryEmit(it) }
+            "signal" -> signalled(body.decode())
+            "error" -> refusals.tryEmit(body.decode<ErrorFrame>().toException())
             "unsubscribed" -> body.decode<UnsubscribedFrame>().let { subscriptions.ended(it.room, it.reason) }
             "reconnect" -> {
                 val request = body.decode<ReconnectFrame>()
@@ -209,6 +218,11 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
         delivery.event(event)
         views.event(event)
         outbox.confirm(event.room, event.cmid, event.seq)
+    }
+
+    private fun signalled(frame: SignalFrame) {
+        frame.toSignal()?.let { signals.tryEmit(it) }
+        frame.toMemberSignal()?.let { memberSignals.tryEmit(it) }
     }
 
     private fun totals(frame: Page) {

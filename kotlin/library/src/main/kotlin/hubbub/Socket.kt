@@ -206,6 +206,8 @@ internal class Socket(
                 val id = body.decode<Reply>().id
                 // The user is in too many rooms. The close code that follows does not say so.
                 if (!isEstablished && id == 0 && error.code == "too_long") throw error
+                // It concerns a frame that has no response.
+                if (isEstablished && id == 0) return false
                 complete(id, Result.failure(error))
             }
             else -> return false

@@ -50,7 +50,8 @@ internal class Event(
 
     fun toMessage(): Message? = bodyOf<MessageBody>("message")?.run {
         val files = attachments.map { it.toAttachment() }
-        Message(room, seq, ordinal, at, user, text, reply, thread?.root, custom, files, encrypted != null)
+        val sentAt = origin?.at ?: at
+        Message(room, seq, ordinal, sentAt, user, text, reply, thread?.root, custom, files, encrypted != null, origin != null, silent)
     }
 
     /** Returns the message, or the change to messages, that this event holds. */
@@ -77,7 +78,12 @@ internal class MessageBody(
     val custom: JsonObject? = null,
     val attachments: List<FileField> = emptyList(),
     val encrypted: JsonElement? = null,
+    val origin: OriginField? = null,
+    val silent: Boolean = false,
 )
+
+@Serializable
+internal class OriginField(val at: Long)
 
 @Serializable
 internal class ThreadField(val root: Long)
@@ -219,6 +225,8 @@ internal class SignalFrame(val room: String, val user: String, val kind: String,
         kind.startsWith("app.") -> RoomSignal(room, kind, data, emptyMap())
         else -> null
     }
+
+    fun toMemberSignal(): MemberSignal? = MemberSignal(room, user, kind, data).takeIf { user != SYSTEM_USER }
 }
 
 @Serializable

@@ -15,6 +15,7 @@ import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.Job
 import kotlinx.coroutines.cancel
 import kotlinx.coroutines.cancelChildren
+import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.job
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
@@ -68,7 +69,11 @@ private class Participant(private val name: String, parent: CoroutineScope, star
         val room = command.optional("room")
         when (val op = command.text("op")) {
             "start" -> return start()
-            "send" -> return objectOf("seq" to client.send(requireNotNull(room), command.text("text")))
+            "send" -> {
+                val custom = command["custom"]?.jsonObject
+                return objectOf("seq" to client.send(requireNotNull(room), command.text("text"), custom = custom))
+            }
+            "signal" -> return objectOf("sent" to client.signal(requireNotNull(room), command.text("kind"), command.text("data")))
             "history" -> {
                 val page = client.history(requireNotNull(room), command.optional("before")?.toLong(), command.text("limit").toInt())
                 return objectOf("messages" to JsonArray(page.messages.map { objectOf(*describe(it)) }), "before" to page.before)
@@ -88,7 +93,10 @@ private class Participant(private val name: String, parent: CoroutineScope, star
     }
 
     private suspend fun start(): JsonObject {
-        scope.launch(start = CoroutineStart.UNDISPATCHED) { client.notices.collect { report(it) } }
+        listen(client.notices) { report(it) }
+        listen(client.memberSignals) { emit("signal", "room" to it.room, "user" to it.user, "kind" to it.kind, "data" to it.data) }
+        listen(client.signals) { emit("signal", "room" to it.room, "user" to null, "kind" to it.kind, "data" to it.data) }
+        listen(client.refusals) { emit("refused", "code" to it.code) }
         if (credentials !is Credentials.Anonymous) user = client.awaitUser()
         scope.launch {
             try {
@@ -98,6 +106,10 @@ private class Participant(private val name: String, parent: CoroutineScope, star
             }
         }
         return if (user == null) objectOf() else objectOf("user" to user)
+    }
+
+    private fun <T> listen(flow: Flow<T>, listener: (T) -> Unit) {
+        scope.launch(start = CoroutineStart.UNDISPATCHED) { flow.collect { listener(it) } }
     }
 
     private fun report(message: Message) {
@@ -141,8 +153,11 @@ private fun download(url: String): String {
     return connection.inputStream.use { it.readBytes().decodeToString() }
 }
 
-private fun describe(message: Message): Array<Pair<String, Any?>> =
-    arrayOf("seq" to message.seq, "user" to message.user, "text" to message.text, "at" to message.at)
+private fun describe(message: Message): Array<Pair<String, Any?>> {
+    val required = arrayOf<Pair<String, Any?>>("seq" to message.seq, "user" to message.user, "text" to message.text, "at" to message.at)
+    val optional = listOf<Pair<String, Any?>>("custom" to message.custom, "imported" to message.imported, "silent" to message.silent)
+    return required + optional.filter { it.second != null && it.second != false }
+}
 
 private fun JsonObject.optional(key: String): String? = get(key)?.jsonPrimitive?.contentOrNull
 

@@ -15,7 +15,7 @@ fun main(args: Array<String>): Unit = runBlocking {
         client.send(room, "Hello from Kotlin")
         client.messages.takeWhile { it.text != "bye" }.collect { message ->
             println("new: ${message.text}")
-            if (message.user != me) client.send(message.room, "You said: ${message.text}")
+            if (message.user != me && !message.imported) client.send(message.room, "You said: ${message.text}")
         }
     }
 }
