@@ -101,6 +101,18 @@ class PackageTest(unittest.TestCase):
         client.delete_room(room)
         self.assertRaises(ApiError, client.room, room)
 
+    def test_an_ordered_batch_stops_at_a_refused_message(self):
+        client.upsert_user("mover")
+        room, user = ext("moved/1"), ext("mover")
+        client.ensure_room("moved/1", members=[user])
+        rows = [{"room": room, "user": user, "key": str(n), "text": text, "origin": {"at": 10**12}} for n, text in enumerate("a c")]
+        results = client.post_batch(rows, ordered=True)["results"]
+        self.assertEqual([each.get("seq") or each["error"]["code"] for each in results], [2, "bad_request", "out_of_order"])
+        client.post(room, user, custom={"gold": 1}, silent=True)
+        client.post_system_message(room, custom={"gold": 2}, silent=True)
+        messages = client.transcript(room)["messages"]
+        self.assertEqual([(each["text"], each.get("silent")) for each in messages], [("a", None), ("", True), ("", True)])
+
     def test_labels_and_hiding_filter_an_inbox(self):
         agent = client.upsert_user("agent")["id"]
         room, acting = client.ensure_room("labelled", members=[agent], labels=["open"]), client.as_user(agent)

@@ -10,7 +10,7 @@ from .transport import Transport, with_query
 
 
 def ext(external_id: str | int) -> str:
-    """Name a user or room by its id in your system. It works wherever the id is part of a path, in `as_user` and in `post_batch`."""
+    """Name a user or room by its id in your system. It works wherever the client takes a user or room."""
     return "ext:" + quote(str(external_id), safe="")
 
 

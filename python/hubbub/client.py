@@ -1,4 +1,4 @@
-"""The routes of the server API. `user` and `room` are the ids that `upsert_user` and `ensure_room` return."""
+"""The routes of the server API. `user` and `room` are the ids that `upsert_user` and `ensure_room` return, or come from `ext`."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Literal, cast
@@ -213,31 +213,36 @@ class Client(Transport):
         self,
         room: str,
         user: str,
-        text: str,
+        text: str = "",
         *,
         reply: int | None = None,
         thread: int | None = None,
         custom: Json | None = None,
         key: str | None = None,
+        silent: bool = False,
     ) -> Position:
-        """Post as a user or bot. Calls with the same `key` post once. `thread` is the seq of a thread's first message."""
+        """Post as a user or bot. Calls with the same `key` post once. `thread` is the seq of a thread's first message.
+
+        A `silent` message is not unread and notifies nobody.
+        """
         message = {"room": room, "user": user, "text": text, "reply": reply, "thread": {"root": thread} if thread else None}
-        return cast(
-            Position, self.request("POST", "/v1/server/messages", {**message, "custom": custom, "key": key or uuid4().hex}, retry=True)
-        )
+        body = {**message, "custom": custom, "silent": silent or None, "key": key or uuid4().hex}
+        return cast(Position, self.request("POST", "/v1/server/messages", body, retry=True))
 
     def upload(self, room: str, user: str, name: str, content: bytes) -> UploadedFile:
         """Store a file for a message of `post_batch` by this user, who need not be a member. Post its `attachment`, or it expires."""
         path = with_query(f"/v1/server/rooms/{room}/users/{user}/files", name=name)
         return cast(UploadedFile, self.request("POST", path, file=content, retry=True))
 
-    def post_batch(self, messages: Sequence[Message], *, key: str | None = None) -> BatchResults:
+    def post_batch(self, messages: Sequence[Message], *, key: str | None = None, ordered: bool = False) -> BatchResults:
         """Post up to 1,000 messages, and import those with `origin`; check `failed`.
 
+        With `ordered`, each room stops at its first refused message, so that a corrected repeat keeps the order. Set it for imports.
         The request is retried only if it has a `key`, or every message has one.
         """
         retry = bool(key) or all(message.get("key") for message in messages)
-        return cast(BatchResults, self.request("POST", "/v1/server/messages/batch", {"messages": list(messages)}, key=key, retry=retry))
+        body = {"messages": list(messages), "ordered": ordered or None}
+        return cast(BatchResults, self.request("POST", "/v1/server/messages/batch", body, key=key, retry=retry))
 
     def history(self, room: str, *, after: int = 0, limit: int = 200) -> Page:
         """Return the events after a seq, oldest first."""
@@ -248,9 +253,11 @@ class Client(Transport):
         path = with_query(f"/v1/server/rooms/{room}/transcript", before=before, after=after, limit=limit)
         return cast(Transcript, self.request("GET", path, retry=True))
 
-    def post_system_message(self, room: str, text: str, *, custom: Json | None = None, key: str | None = None) -> Position:
-        """Post a message without a member as its author. Calls with the same `key` post once."""
-        body = {"text": text, "custom": custom}
+    def post_system_message(
+        self, room: str, text: str = "", *, custom: Json | None = None, key: str | None = None, silent: bool = False
+    ) -> Position:
+        """Post a message without a member as its author. `key` and `silent` are as in `post`."""
+        body = {"text": text, "custom": custom, "silent": silent or None}
         return cast(Position, self.request("POST", f"/v1/server/rooms/{room}/messages", body, key=key or uuid4().hex, retry=True))
 
     def edit_message(self, room: str, seq: int, *, text: str | None = None, custom: Json | None = None) -> Position:

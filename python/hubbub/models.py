@@ -115,6 +115,7 @@ class Message(TypedDict):
     reply: NotRequired[int]
     thread: NotRequired[Json]
     custom: NotRequired[Json]
+    silent: NotRequired[bool]
     key: NotRequired[str]
     attachments: NotRequired[list[Json]]
     origin: NotRequired[Origin]

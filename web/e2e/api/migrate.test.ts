@@ -30,8 +30,14 @@ const old = (room: string, user: string, key: string, more: Partial<BatchMessage
   ...more,
 });
 
-async function outcomes(client: ServerClient, messages: BatchMessage[]): Promise<(number | string | undefined)[]> {
-  return (await client.postBatch(messages)).results.map(({ seq, error }) => seq ?? error?.code);
+async function outcomes(client: ServerClient, messages: BatchMessage[], ordered = false): Promise<(number | string | undefined)[]> {
+  return (await client.postBatch(messages, { ordered })).results.map(({ seq, error }) => seq ?? error?.code);
+}
+
+async function move(hubbub: ServerClient, source: object): Promise<void> {
+  const manual = readFileSync(new URL('../../../docs/integrate/migrating.md', import.meta.url), 'utf8');
+  const recipe = backend.node.file('recipe.mjs', /```js\n(.*?)```/s.exec(manual)![1]!);
+  await ((await import(recipe)) as { move: typeof move }).move(hubbub, source);
 }
 
 async function restart(): Promise<void> {
@@ -47,9 +53,6 @@ async function tenant(): Promise<{ workspace: string; key: ServerClient }> {
 }
 
 test("the manual's recipe survives an interruption, and keeps order, times, threads and files", async () => {
-  const manual = readFileSync(new URL('../../../docs/integrate/migrating.md', import.meta.url), 'utf8');
-  const recipe = backend.node.file('recipe.mjs', /```js\n(.*?)```/s.exec(manual)![1]!);
-  const { move } = (await import(recipe)) as { move: (hubbub: ServerClient, source: object) => Promise<void> };
   const users = ['ann', 'ben', 'gone'].map((id) => ({ id, name: id }));
   const history = (length: number, start: number) =>
     range(0, length - 1).map((n) => ({
@@ -92,6 +95,101 @@ test("the manual's recipe survives an interruption, and keeps order, times, thre
   await eventually(async () => (await ann.unread()).rooms).toEqual([]);
   await restart();
   expect(await inbox()).toEqual(expected);
+});
+
+test("the manual's recipe moves untidy data, and names the message that stops it", async () => {
+  const users = range(1, 230).map((id) => ({ id, name: `Player ${id} \ud83d` }));
+  const { id: active } = await server.upsertUser({ external_id: 'moved earlier' });
+  const messages = [
+    { id: 1, author: 'removed', text: 'cut \ud83d', sentAt: AT },
+    { id: 2, author: 'moved earlier', text: null, sentAt: AT, files: [{ name: 'map.txt', content: 'north' }] },
+    { id: 3, author: 1, text: 'undated', sentAt: undefined as number | undefined },
+    { id: 4, author: 1, text: 'last', sentAt: AT },
+  ];
+  const guild = { id: 'guild', title: `a\n${'😀'.repeat(90)}`, members: [...range(1, 230), 230, 'removed'], messages };
+  await expect(move(server, { users, conversations: [guild] })).rejects.toThrow('message 3: field `origin.at`');
+  messages[2]!.sentAt = AT;
+  await move(server, { users, conversations: [guild] });
+  expect(await backend.texts(ext('guild'))).toEqual(['cut \ufffd', 'map.txt', 'undated', 'last']);
+  expect(await server.room(ext('guild'))).toMatchObject({ members: 230, settings: { name: `a ${'😀'.repeat(78)}` } });
+  expect([(await server.user(ext('removed'))).disabled, (await server.user(active)).disabled]).toEqual([true, false]);
+});
+
+test('an ordered batch stops only the room of a refused message, whatever refuses it', async () => {
+  const [ann, outsider] = [await backend.user(), await backend.user()];
+  const live = { origin: undefined };
+  const faults: [fault: Partial<BatchMessage>, code: string, others?: Partial<BatchMessage>][] = [
+    [{ text: '' }, 'bad_request'],
+    [{ user: ext('nobody') }, 'not_found'],
+    [{ text: 'я'.repeat(9_000) }, 'too_long'],
+    [{ origin: { at: AT, reply: 'm3' } }, 'not_found'],
+    [{ text: 'я'.repeat(9_000) }, 'too_long', live],
+    [{ ...live, user: outsider.id }, 'not_found'],
+    [{ ...live, text: 'я'.repeat(9_000) }, 'too_long', live],
+  ];
+  for (const [fault, code, others] of faults) {
+    const [room, other] = [await backend.room(ann), await backend.room(ann)];
+    // More messages than the server submits at once.
+    const messages = [...range(1, 270).map((n) => old(room, ann.id, `m${n}`, others)), old(other, ann.id, 'elsewhere', others)];
+    const faulty = messages.map((message, index) => (index === 1 ? old(room, ann.id, 'm2', fault) : message));
+    const { results } = await server.postBatch(faulty, { ordered: true });
+    expect(results.map(({ seq, error }) => seq ?? error?.code)).toEqual([2, code, ...range(3, 270).map(() => 'out_of_order'), 2]);
+    expect(results[269]!.error!.detail).toContain('`messages[1]`');
+    expect(await outcomes(server, messages, true)).toEqual([...range(2, 271), 2]);
+  }
+});
+
+test('a key that the room already has does not stop an ordered batch', async () => {
+  const ann = await backend.user();
+  for (const [kind, repeat] of [
+    [{}, 2],
+    [{ origin: undefined }, 'id_conflict'],
+  ] as const) {
+    const room = await backend.room(ann);
+    const messages = [old(room, ann.id, 'a', kind), old(room, ann.id, 'a', { ...kind, text: 'changed' }), old(room, ann.id, 'b', kind)];
+    expect(await outcomes(server, [...messages, old(room, ann.id, 'c')], true)).toEqual([2, repeat, 3, 4]);
+  }
+});
+
+test('an error that fails a whole batch names its message', async () => {
+  const ann = await backend.user();
+  const room = await backend.room(ann);
+  const faults: [Partial<BatchMessage>, string][] = [
+    [{ text: 'cut \ud83d' }, 'messages[2].text'],
+    [{ user: undefined }, 'messages[2]'],
+    [{ user: 'ann' }, 'messages[2].user'],
+    [{ room: 'lobby' }, 'messages[2].room'],
+    [{ origin: { at: AT + 0.5 } }, 'messages[2].origin.at'],
+  ];
+  for (const [fault, path] of faults) {
+    const messages = [old(room, ann.id, 'a'), old(room, ann.id, 'b'), old(room, ann.id, 'c', fault)];
+    await expect(server.postBatch(messages)).rejects.toThrow(`field \`${path}\`: `);
+  }
+  expect(await backend.texts(room)).toEqual([]);
+});
+
+test('history that has expired is skipped, and the replies to it are kept', async () => {
+  const DAY_S = 86_400;
+  const ann = await backend.user();
+  const at = Date.now() - DAY_S * 1_000;
+  const { workspace, key } = await tenant();
+  await server.updateRetention(workspace, { max_age_s: 7 * DAY_S });
+  const [aged, timed] = [await backend.room(ann), await backend.room(ann)];
+  await server.updateRetention(aged, { max_age_s: 7 * DAY_S });
+  await server.updateRetention(timed, { disappear_after_s: 7 * DAY_S });
+  for (const room of [aged, timed, (await key.ensureRoom({ external_id: 'covered' })).id]) {
+    const reply = (key: string, thread: string) => old(room, ann.id, key, { origin: { at, thread, reply: thread } });
+    await server.postSystemMessage(room, { text: 'We have moved' });
+    expect(await outcomes(server, [old(room, ann.id, 'ancient'), reply('first', 'ancient')], true)).toEqual([undefined, 3]);
+    expect(await outcomes(server, [reply('second', 'ancient'), reply('third', 'first')], true)).toEqual([4, 5]);
+    expect(await outcomes(server, [reply('early', 'late'), reply('late', 'first')], true)).toEqual(['not_found', 'out_of_order']);
+    expect((await server.transcript(room)).messages.map(({ text, thread }) => [text, thread?.root])).toEqual([
+      ['We have moved', undefined],
+      ['first', undefined],
+      ['second', undefined],
+      ['third', 3],
+    ]);
+  }
 });
 
 test('two nodes that import the same messages at once store them once, in order', { tags: 'cluster' }, async () => {

@@ -5,7 +5,7 @@ import { uuidv7 } from './ids';
 import type { Ask, Asking } from './rest';
 import type { FileInfo, InboxPage, Landed, PostMessage, RoomId, RoomKind, UnreadCounts, UserId } from './types';
 
-/** Names a user or room by its id in your system. `ServerClient` takes it for any `user` or `room` argument, and in `postBatch`. */
+/** Names a user or room by its id in your system. `ServerClient` takes it wherever it takes a user or room. */
 export const ext = (externalId: string | number): string => `ext:${encodeURIComponent(externalId)}`;
 
 /** The content of a file. A stream is not accepted, because the server needs the length. */

@@ -2,13 +2,13 @@
 
 import { RequestError } from './codes';
 import { limitConcurrency, type Limiter } from './concurrency';
+import type { BatchMessage, ServerMessage, SystemMessage } from './generated/types';
 import { uuidv7 } from './ids';
 import { BotsApi, WebhooksApi } from './integrations';
 import { ModerationApi } from './moderation';
 import { ask, type Ask, type Asking } from './rest';
 import { ActingUser, askWithKey, copyRequest, type FileContent, type KeyRequest } from './server-acting';
 import type {
-  BatchMessage,
   BatchResults,
   ChangeMembers,
   CreateViewerToken,
@@ -29,12 +29,10 @@ import type {
   RoomType,
   RoomTypeList,
   SendSignal,
-  ServerMessage,
   ServerRoom,
   ServerRoomList,
   ServerUser,
   ServerUsers,
-  SystemMessage,
   TenantStatus,
   Tokens,
   Transcript,
@@ -74,6 +72,13 @@ export interface ServerRoomFilter {
   workspace?: RoomId;
   /** Only the rooms of this user. */
   member?: UserId;
+}
+
+export interface BatchOptions {
+  /** The idempotency key of the whole batch. */
+  key?: string;
+  /** Stops each room at its first refused message, so that a corrected repeat keeps the order. Set it for imports. */
+  ordered?: boolean;
 }
 
 const FIRST_DELAY_MS = 250;
@@ -253,11 +258,12 @@ export class ServerClient {
 
   /**
    * Posts up to 1,000 messages, and imports those with `origin`; check `failed`.
-   * The request is retried only if it has a `key`, or every message has one.
+   * The request is retried only if it has a `key`, or every message has one. A string as the second argument is the `key`.
    */
-  postBatch(messages: readonly BatchMessage[], key?: string): Promise<BatchResults> {
+  postBatch(messages: readonly BatchMessage[], options?: string | BatchOptions): Promise<BatchResults> {
+    const { key, ordered }: BatchOptions = typeof options === 'string' ? { key: options } : (options ?? {});
     const retries = key || messages.every((message) => message.key) ? this.retries : 0;
-    return this.request('/v1/server/messages/batch', { method: 'POST', body: { messages }, key }, retries);
+    return this.request('/v1/server/messages/batch', { method: 'POST', body: { messages, ordered: ordered || undefined }, key }, retries);
   }
 
   /** Messages with their edits and reactions applied, oldest first. Without `before` and `after`, the newest ones. */

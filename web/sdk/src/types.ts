@@ -2,6 +2,7 @@
 
 import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Custom, Delete, Delivered, Edit, EditEncrypted, EnableEncryption, PostEncrypted, AnnounceDevices, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
 import type { EnsureRoom as EnsureAnyRoom } from './generated/types';
+import type { BatchMessage as AnyBatchMessage, ServerMessage as AnyServerMessage, SystemMessage as AnySystemMessage } from './generated/types';
 
 export type * from './generated/types';
 /** A room that your own id identifies. All other fields apply only when it is created. */
@@ -12,6 +13,12 @@ export interface EnsureDirectRoom extends Pick<EnsureAnyRoom, 'custom' | 'labels
 export interface UpdateMessage { text?: string; custom?: Custom }
 /** An edit of a message's text. `UpdateMessage` can change its custom data instead. */
 export interface EditMessage { text: string }
+/** A message of `postBatch`, which also takes one without `text`. */
+export interface BatchMessage extends AnyBatchMessage { text: string }
+/** A message to post as a user or bot. `post` also takes one without `text`. */
+export interface ServerMessage extends AnyServerMessage { text: string }
+/** A message of the system user. `postSystemMessage` also takes one without `text`. */
+export interface SystemMessage extends AnySystemMessage { text: string }
 
 /** What makes an ordered request happen once. */
 export interface Order { id: number; room: RoomId; cmid: Cmid; after: number; prev?: Cmid }
