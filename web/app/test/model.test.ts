@@ -23,6 +23,12 @@ test('messages of one sender within five minutes are one group; a day begins wit
   expect(kinds(rows)).toEqual(['start', 'day', 'first', 'next', 'first', 'first', 'day', 'first']);
 });
 
+test('a message with only custom data has no row, and a silent one does not start the unread messages', () => {
+  const data = (seq: number) => event(seq, BEN, { message: { text: '', custom: { loot: 7 } } });
+  const silent = event(3, BEN, { message: { text: 'Round 2', silent: true } });
+  expect(kinds(rowsOf([data(2), silent, data(4), said(5, BEN)], 2, ANN).rows)).toEqual(['day', 'first', 'new', 'first']);
+});
+
 test('the "New" line stands before the first unread message of somebody else, once', () => {
   expect(kinds(rowsOf([said(1, BEN), said(2, ANN), said(3, BEN), said(4, BEN)], 2, ANN).rows)).toEqual(['start', 'day', 'first', 'first', 'new', 'first', 'next']);
 });

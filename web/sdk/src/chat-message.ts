@@ -6,7 +6,11 @@ import { EMPTY_LOG, marksOf, mergeCompactPage } from './log';
 import type { Event, HistoryQuery, Message, Page } from './types';
 
 /** A message with its room, position, time and author. In an encrypted room, `text` is a placeholder and `encrypted` is set. */
-export type ChatMessage = Omit<Event, 'body'> & Message;
+export type ChatMessage = Omit<Event, 'body'> &
+  Message & {
+    /** Set if the message was imported from another system. `at` is then its original time. */
+    imported?: true;
+  };
 
 /** Selects a page for `Client.history`. */
 export interface HistoryOptions {
@@ -27,8 +31,8 @@ export interface HistoryPage {
 /** Returns null for an event that is not a message. */
 export function chatMessageOf(event: Event): ChatMessage | null {
   const message = messageOf(event);
-  const { room, seq, ordinal, at, user, cmid } = event;
-  return message && { ...message, room, seq, ordinal, at, user, cmid };
+  const { body: _body, ...envelope } = event;
+  return message && { ...message, ...envelope, ...(message.origin && { at: message.origin.at, imported: true }) };
 }
 
 /** Reads compact pages backwards until it has `limit` messages or reaches the start of the room. */

@@ -9,6 +9,7 @@ import { Connection } from './connection';
 import type { Positions } from './delivery';
 import { storedDevice } from './device';
 import { Emitter } from './emitter';
+import { SYSTEM_USER } from './events';
 import { LEVEL } from './generated/types';
 import { NIL, uuidv7 } from './ids';
 import type { Link } from './link';
@@ -25,7 +26,8 @@ import { retry, sharePending } from './retry';
 import { Rooms } from './rooms';
 import { SharedLink, SHOWN_MAX, type Channel } from './shared';
 import type { SocketOptions } from './socket/core';
-import type { Act, Done, Event, Hello, HistoryQuery, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
+import { errorOf } from './socket/requests';
+import type { Act, Done, Event, Hello, HistoryQuery, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, ServerSignal, Status, UserId } from './types';
 
 export interface ClientOptions extends Omit<AuthOptions, 'addresses'>, SocketOptions {
   /** `http://…`; of several nodes a list, which the connection tries in a random order. */
@@ -57,7 +59,12 @@ export interface ClientEvents {
   said: ServerEvent;
   /** Every message of each room, once and in seq order, including the user's own. */
   message: ChatMessage;
-  /** A failure in the background, such as that of `getToken`. The client retries, unless `connection` then emits `stopped`. */
+  /** Another connection's `signal`, with its sender as `user`. For those of the backend, use `watchSignal`. */
+  signal: ServerSignal;
+  /**
+   * A failure in the background, such as that of `getToken`. The client retries, unless `connection` then emits `stopped`.
+   * A refused signal or typing notice is a `RequestError` here, and is not retried.
+   */
   error: Error;
 }
 
@@ -304,6 +311,15 @@ export class Client extends Emitter<ClientEvents> {
     this.connection.tell('typing', { room, on });
   }
 
+  /**
+   * Sends live data to the room's other connections, in order and at most once. `kind` and `data` may have 4 KiB together.
+   * Returns false, and drops the signal, while the client is not connected. The server's refusal is emitted as `error`.
+   */
+  signal(room: RoomId, kind: string, data: string = ''): boolean {
+    this.connection.tell('signal', { room, kind, data });
+    return this.connection.state === 'open';
+  }
+
   /** Sets the user's status on all devices. It can be called while offline, and survives reconnects. */
   presence(status: Status): void {
     this.presenceRequests.choose(status);
@@ -369,6 +385,8 @@ export class Client extends Emitter<ClientEvents> {
     // After the room has it: own text is in one place or the other at every moment.
     if ('event' in said && said.event.user === this.rooms.me) this.confirm(said.event);
     this.emit('said', said);
+    if ('signal' in said && said.signal.user !== SYSTEM_USER) this.emit('signal', said.signal);
+    if ('error' in said && !said.error.id && this.connection.state === 'open') this.emit('error', errorOf(said));
   }
 
   private confirm({ cmid, seq }: Event): void {

@@ -28,3 +28,7 @@ export function decodeFrame(text: string): ServerEvent {
   else if ('history' in frame) decodePage(frame.history);
   return frame;
 }
+
+/** Whether a message holds custom data and nothing to read, so that a message list leaves it out. */
+export const isCustomOnly = (message: Pick<Message, 'text' | 'custom' | 'attachments'> | null | undefined): boolean =>
+  Boolean(message?.custom && !message.text && !message.attachments?.length);

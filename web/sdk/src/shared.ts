@@ -232,7 +232,7 @@ function sharedCore(options: SharedOptions, link: Pick<SharedLink, 'state' | 'pr
     if ('online' in said) online.set(said.online.room, said);
     // The leader catches up for this connection; the others need to know only that there is more.
     if ('behind' in said) tellHead(said.behind);
-    else if (!('error' in said || 'draining' in said || 'reconnect' in said)) tellAll({ said });
+    else if (!('draining' in said || 'reconnect' in said)) tellAll({ said });
   }
 
   function hear(word: Word): void {

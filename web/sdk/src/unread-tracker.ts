@@ -1,4 +1,4 @@
-// Leaves own, deleted and imported messages out of unread counts. Live events name them; for missed events, the server does.
+// Leaves own, deleted, silent and imported messages out of unread counts. Live events name them; for missed events, the server does.
 // Both sources add to a set of seqs, so their order does not matter and nothing is counted twice.
 
 import { backoff } from './backoff';
@@ -58,7 +58,7 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
     if (range?.head === seq - 1) range.head = seq;
     const message = messageOf(event);
     const isThreadOnly = message?.thread && !message.thread.broadcast && rooms.all.get(room)?.state.kind !== 'direct';
-    if (message && (user === rooms.me || message.origin || (timeline && isThreadOnly))) add(room, [seq]);
+    if (message && (user === rooms.me || message.origin || message.silent || (timeline && isThreadOnly))) add(room, [seq]);
     else if (typeof body !== 'string' && 'delete' in body) add(room, [body.delete.target]);
   }
 

@@ -40,7 +40,7 @@ export function advance(state: RoomState, event: Event, me: UserId): RoomState {
     if (on && event.user !== me && seq > state.read_seq) next.mentions = [...others, seq].sort((a, b) => a - b).slice(0, MENTIONS_MAX);
     else if (state.mentions) next.mentions = others;
   };
-  if ('message' in body) setMention(event.seq, !body.message.origin && mentionsUser(body.message.text, me));
+  if ('message' in body) setMention(event.seq, !body.message.origin && !body.message.silent && mentionsUser(body.message.text, me));
   if ('edit' in body) setMention(body.edit.target, mentionsUser(body.edit.text, me));
   if ('delete' in body) setMention(body.delete.target, false);
   return next;

@@ -5,8 +5,10 @@ import { renderToString } from 'react-dom/server';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Client, type Event, type InboxRoom, type PostingStatus, type RoomRight, type RoomState } from '../src';
 import { HubbubProvider } from '../src/react';
-import { Conversation, Header, Inbox, InboxItem, LiveChat, type CommonProps, type HeaderProps, type InboxProps } from '../src/ui';
+import { Conversation, Header, Inbox, InboxItem, LiveChat, type CommonProps, type HeaderProps, type InboxProps, type Parts } from '../src/ui';
+import { MessageLog } from '../src/ui/message-log';
 import { memberRights, viewerRights, without, type Membership, type Rights } from '../src/ui/rights';
+import { RoomContext, type DisplayedMessage, type RoomView } from '../src/ui/room';
 import { Root } from '../src/ui/root';
 import { applyToHeld } from '../src/ui/use-pause';
 import { RoomViewer, type ViewerMessage } from '../src/viewer';
@@ -35,6 +37,22 @@ test('a part can be wrapped, and a text replaced', () => {
   const Wrapped = (props: HeaderProps): ReactElement => createElement(Header, { ...props, title: `Acorn ${props.of}` });
   const pages = renderAll({ parts: { Header: Wrapped }, labels: { connecting: 'Verbinde…' } });
   expect(pages).toEqual(['inbox', 'conversation', 'live'].map((of) => expect.stringMatching(new RegExp(`Acorn ${of}.*Verbinde…`))));
+});
+
+test('a message with only custom data takes no space, unless a part shows it', () => {
+  const message = (seq: number, text: string) => ({ key: `${seq}`, seq, user: user(1), at: 0, text, custom: { seq } }) as DisplayedMessage;
+  const render = (messages: DisplayedMessage[], parts: CommonProps['parts'] = {}): string => {
+    const view = { blocks: { users: [] } } as unknown as RoomView;
+    const Message: Parts['Message'] = (props) => `[${props.message.text} ${props.continues}]`;
+    const props = { layout: 'line', announce: false, scroller: { current: null }, onScroll: vi.fn<() => void>(), empty: '[none]' } as const;
+    const children = createElement(RoomContext.Provider, { value: view }, createElement(MessageLog, { ...props, messages }));
+    const page = renderToString(createElement(Root, { kind: 'live', parts: { Message, ...parts } } as never, children));
+    return page.match(/\[.*?]/g)!.join('');
+  };
+  const messages = [message(1, ''), message(2, 'a'), message(3, ''), message(4, 'b')];
+  expect(render(messages)).toBe('[a false][b true]');
+  expect(render(messages.slice(0, 1))).toBe('[none]');
+  expect(render(messages, { CustomMessage: (props) => `[data ${props.message.seq}]` })).toBe('[data 1][a false][data 3][b false]');
 });
 
 test('the inbox offers its views and the hidden conversations only when asked to', () => {

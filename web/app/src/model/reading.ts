@@ -1,7 +1,7 @@
 // Decides how far the read marker may move. Pure. The marker covers everything before it, so it never passes a message that was not on screen.
 
 import { indexAt, lastOf, marksOf, messageOf, type Event, type Room, type Span } from '@hubbub/sdk';
-import { isHiddenReply } from './threads';
+import { isHidden } from './threads';
 
 export interface Progress {
   /** The event that the marker may move to, if any. */
@@ -10,7 +10,7 @@ export interface Progress {
   next: Event | null;
 }
 
-/** Null if the unread messages start outside `span`. Own and deleted messages and thread replies need not be seen. */
+/** Null if the unread messages start outside `span`. Own, deleted and hidden messages need not be seen. */
 export function progressOf(
   { state, log }: Pick<Room, 'state' | 'log'>,
   span: Span,
@@ -28,7 +28,7 @@ export function progressOf(
       messageOf(event) &&
       event.user !== me &&
       !seen.has(event.seq) &&
-      !isHiddenReply(event, span.events) &&
+      !isHidden(event, span.events) &&
       !marksOf(log, event.seq).deleted
     )
       return { read, next: event };

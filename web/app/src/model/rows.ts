@@ -2,7 +2,7 @@
 
 import { messageOf, type Event } from '@hubbub/sdk';
 import { changeOf, isImportSetup, knownAfter, type Change, type Known } from './changes';
-import { isHiddenReply } from './threads';
+import { isHidden } from './threads';
 import { isTurnover } from './turnover';
 
 export type Row =
@@ -47,7 +47,7 @@ export function rowsOf(events: readonly Event[], newFrom: number | null, me: str
   if (!grown && events[0]?.seq === 1) rows.push({ kind: 'start', key: 'start' });
   for (const event of grown ? events.slice(before.events.length) : events) {
     const [message, change] = [messageOf(event), changeOf(known, event)];
-    if ((!message && !change) || isHiddenReply(event, events)) continue;
+    if ((!message && !change) || isHidden(event, events)) continue;
     const foldable = isTurnover(event, known.members);
     known = knownAfter(known, event);
     if (change && isImportSetup(event)) continue;
@@ -59,7 +59,7 @@ export function rowsOf(events: readonly Event[], newFrom: number | null, me: str
       last = null;
       day = today;
     }
-    if (!newDone && message && event.seq >= newFrom! && event.user !== me) {
+    if (!newDone && message && !message.silent && event.seq >= newFrom! && event.user !== me) {
       rows.push({ kind: 'new', key: 'new' });
       newDone = true;
       last = null;

@@ -2,6 +2,7 @@
 
 import {
   indexAt,
+  isCustomOnly,
   messageOf,
   unreadCount,
   type Event,
@@ -39,12 +40,16 @@ export function threadReaders(receipts: ThreadState['receipts'], event: Event): 
   return root ? (receipts[threadKey(event.room, root)] ?? []).filter(({ seq }) => seq >= event.seq) : undefined;
 }
 
-/** A reply stays in the timeline if its root is known to be gone, because nothing else would lead to it. */
-export function isHiddenReply(event: Event, events: readonly Event[]): boolean {
+/**
+ * Whether the timeline leaves a message out: it has only custom data, or was sent only to its thread.
+ * A reply stays in the timeline if its root is known to be gone or hidden, because nothing else would lead to it.
+ */
+export function isHidden(event: Event, events: readonly Event[]): boolean {
+  if (isCustomOnly(messageOf(event))) return true;
   const root = threadOnlyRoot(event);
   if (root === undefined) return false;
   const found = events[indexAt({ from: 0, events }, root)];
-  return !found || root < events[0]!.seq || (found.seq === root && messageOf(found) !== null);
+  return !found || root < events[0]!.seq || (found.seq === root && messageOf(found) !== null && !isCustomOnly(messageOf(found)));
 }
 
 const counted = new WeakMap<Room, number>();

@@ -37,7 +37,7 @@ export function interestIn({ room, kind, message, quotedAuthor }: Subject, prefe
   const threadLevel = preferences.threads.find((each) => each.room === room && each.root === thread?.root)?.level;
   const levels = [threadLevel, own?.muted ? 'nothing' : own?.level, preferences.level, kind === 'channel' ? 'mentions' : 'all'];
   const level = levels.find((each) => each && each !== 'default');
-  if (level === 'nothing' || message.origin) return 'no';
+  if (level === 'nothing' || message.origin || message.silent) return 'no';
   const text = message.encrypted ? '' : message.text;
   if (mentionsUser(text, me) || quotedAuthor === me || threadLevel === 'all') return 'yes';
   if (keywordIn(text, preferences.keywords)) return 'yes';

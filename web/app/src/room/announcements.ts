@@ -1,6 +1,6 @@
 // Decides what a screen reader is told about new messages.
 
-import { marksOf, messageOf, type Event } from '@hubbub/sdk';
+import { isCustomOnly, marksOf, messageOf, type Event } from '@hubbub/sdk';
 import { plain } from '@hubbub/sdk/markdown';
 import { contentOf } from '../model/message';
 import { personName } from '../model/names';
@@ -14,7 +14,8 @@ const CHARACTERS_MAX = 300;
 
 /** Whether this is someone else's message in the open room or its open thread. */
 export function isAnnounced(event: Event, room: string, thread: number | null, { me, blocked }: Pick<State, 'me' | 'blocked'>): boolean {
-  if (event.room !== room || !messageOf(event) || event.user === me || blocked.has(event.user)) return false;
+  const message = messageOf(event);
+  if (event.room !== room || !message || message.silent || isCustomOnly(message) || event.user === me || blocked.has(event.user)) return false;
   const root = threadOnlyRoot(event);
   return !root || root === thread;
 }

@@ -1,5 +1,6 @@
 // Applies an event to a loaded row of the inbox.
 
+import { isCustomOnly } from '../events';
 import type { Event, InboxRoom } from '../types';
 
 /** Returns undefined if only the server knows the result. A changed row has no `unread`, because the client counts that itself. */
@@ -8,7 +9,8 @@ export function applyToRow(row: InboxRoom, { seq, ordinal, at, user, body }: Eve
   if (seq > row.head + 1 || body === 'erased') return undefined;
   const next = { ...row, head: seq, ordinal, at, unread: undefined };
   if ('message' in body) {
-    const { encrypted, origin, converted: _converted, rewritten: _rewritten, ...content } = body.message;
+    if (isCustomOnly(body.message)) return next;
+    const { encrypted, origin, converted: _converted, rewritten: _rewritten, silent: _silent, ...content } = body.message;
     const author = row.participants.find((each) => each.user === user);
     return origin ? undefined : { ...next, last_message: { ...content, seq, user, at, author, encrypted: encrypted && true } };
   }

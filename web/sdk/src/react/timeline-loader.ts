@@ -1,7 +1,7 @@
 // Decides which part of a room's log a message list shows, and fetches what that part lacks.
 
 import { RequestError } from '../codes';
-import { messageOf } from '../events';
+import { isCustomOnly, messageOf } from '../events';
 import { EMPTY_LOG, marksOf, type RoomLog } from '../log';
 import { LOG_EVENTS_MAX, type Rooms } from '../rooms';
 import { lastOf, type Span } from '../span';
@@ -84,7 +84,7 @@ export class TimelineLoader {
     return true;
   }
 
-  /** A page can consist of reactions, joins or deleted messages, so this may take several. */
+  /** A page can consist of reactions, joins, custom-only or deleted messages, so this may take several. */
   private async extend(current: () => Span | undefined, wanted: number): Promise<void> {
     for (let pages = 0, previous = 0; pages < PAGES_MAX; pages++) {
       const span = current();
@@ -98,7 +98,7 @@ export class TimelineLoader {
 
   private countMessages(span: Span): number {
     const { log } = this;
-    return span.events.filter((event) => messageOf(event) && !marksOf(log, event.seq).deleted).length;
+    return span.events.filter((event) => messageOf(event) && !isCustomOnly(messageOf(event)) && !marksOf(log, event.seq).deleted).length;
   }
 }
 

@@ -95,13 +95,19 @@ export function ConversationPane(props: PaneProps): ReactElement {
       <div className="hubbub-pane" role="group" aria-label={labels.conversation} tabIndex={-1}>
         <ConversationHeader {...props} />
         {props.notice}
-        <MessageLog messages={messages} layout="bubble" announce={atEnd && !chat.loading} scroller={scroller} onScroll={setAtEnd}>
+        <MessageLog
+          messages={messages}
+          layout="bubble"
+          announce={atEnd && !chat.loading}
+          scroller={scroller}
+          onScroll={setAtEnd}
+          empty={!chat.error && (chat.loading ? labels.loading : labels.noMessages)}
+        >
           {chat.hasOlder && (
             <button type="button" className="hubbub-choice hubbub-older" aria-busy={chat.loadingOlder} onClick={chat.loadOlder}>
               {labels.olderMessages}
             </button>
           )}
-          {messages.length === 0 && !chat.error && <p className="hubbub-empty">{chat.loading ? labels.loading : labels.noMessages}</p>}
         </MessageLog>
         <div className="hubbub-typing">
           <span aria-live="polite">{count > 0 && labels.typing(typist || labels.someone, count)}</span>

@@ -148,9 +148,8 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
             announce={isQuiet && !cause}
             scroller={scroller}
             onScroll={(atEnd) => (atEnd ? resume('scroll') : pause('scroll'))}
-          >
-            {state === 'live' && messages.length === 0 && <p className="hubbub-empty">{labels.noMessages}</p>}
-          </MessageLog>
+            empty={state === 'live' && labels.noMessages}
+          />
         </NamesContext.Provider>
         <FloatingReactions viewer={viewer} canSend={Boolean(view.rights.float)} paused={cause !== undefined} />
         <p role="status" className="hubbub-notice">

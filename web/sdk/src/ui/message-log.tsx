@@ -1,6 +1,7 @@
 // The scrolling list of messages. It is a reversed column, which stays at its end without measuring anything.
 
 import { Fragment, useMemo, type KeyboardEvent, type ReactElement, type ReactNode, type RefObject } from 'react';
+import { isCustomOnly } from '../events';
 import type { MessageProps } from './message';
 import { MessageRow } from './message-row';
 import type { DisplayedMessage } from './room';
@@ -13,6 +14,8 @@ interface MessageLogProps {
   announce: boolean;
   scroller: RefObject<HTMLDivElement | null>;
   onScroll: (atEnd: boolean) => void;
+  /** The text of a list without rows. */
+  empty: string | false;
   /** Shown above the messages. */
   children?: ReactNode;
 }
@@ -23,14 +26,15 @@ const GROUP_MS = 5 * 60_000;
 
 const dayOf = ({ at }: DisplayedMessage): string => new Date(at).toDateString();
 
-export function MessageLog({ messages, layout, announce, scroller, onScroll, children }: MessageLogProps): ReactElement {
-  const { labels, day } = useSettings();
-  const bySeq = useMemo(() => new Map(messages.map((message) => [message.seq, message])), [messages]);
-  const newest = messages.findLast(({ seq }) => seq !== null);
-  const rows = messages.map((message, index) => {
-    const previous = messages[index - 1];
+export function MessageLog({ messages, layout, announce, scroller, onScroll, empty, children }: MessageLogProps): ReactElement {
+  const { labels, parts, day } = useSettings();
+  const readable = useMemo(() => messages.filter((message) => !isCustomOnly(message)), [messages]);
+  const bySeq = useMemo(() => new Map(readable.map((message) => [message.seq, message])), [readable]);
+  const newest = readable.findLast(({ seq }) => seq !== null);
+  const rows = (parts.CustomMessage ? messages : readable).map((message, index, listed) => {
+    const previous = listed[index - 1];
     const startsDay = layout === 'bubble' && !message.streaming && (!previous || dayOf(previous) !== dayOf(message));
-    const continues = !startsDay && previous?.user === message.user && message.at - previous.at < GROUP_MS;
+    const continues = !startsDay && previous?.user === message.user && !isCustomOnly(previous) && message.at - previous.at < GROUP_MS;
     const quoted = message.reply == null ? undefined : bySeq.get(message.reply);
     return (
       <Fragment key={message.key}>
@@ -52,6 +56,7 @@ export function MessageLog({ messages, layout, announce, scroller, onScroll, chi
     >
       <div>{rows}</div>
       {children}
+      {rows.length === 0 && empty && <p className="hubbub-empty">{empty}</p>}
     </div>
   );
 }

@@ -1,14 +1,16 @@
-// A message in a list: the `Message` part, or a placeholder if its author is blocked.
+// A message in a list: the `Message` or `CustomMessage` part, or a placeholder if its author is blocked.
 
 import { memo, useState, type MouseEvent, type ReactElement } from 'react';
+import { isCustomOnly } from '../events';
 import { Message as DefaultMessage, type MessageProps } from './message';
 import { focusList } from './message-actions';
 import { useRoomView } from './room';
 import { useSettings } from './root';
 
-export const MessageRow = memo(function MessageRow(props: MessageProps): ReactElement {
-  const { Message = DefaultMessage } = useSettings().parts;
+export const MessageRow = memo(function MessageRow(props: MessageProps): ReactElement | null {
+  const { Message = DefaultMessage, CustomMessage } = useSettings().parts;
   const isBlocked = useRoomView().blocks.users.includes(props.message.user);
+  if (isCustomOnly(props.message)) return CustomMessage && !isBlocked ? <CustomMessage message={props.message} /> : null;
   return isBlocked ? <BlockedMessage {...props} /> : <Message {...props} />;
 });
 

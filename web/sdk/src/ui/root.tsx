@@ -18,6 +18,8 @@ export interface Parts {
   Attachment: ComponentType<AttachmentProps>;
   Avatar: ComponentType<AvatarProps>;
   Composer: ComponentType<ComposerProps>;
+  /** Shown in place of a message that has only custom data. It has no default, so such a message takes no space. */
+  CustomMessage?: ComponentType<Pick<MessageProps, 'message'>>;
   FloatingReactions: ComponentType<FloatingReactionsProps>;
   Header: ComponentType<HeaderProps>;
   InboxItem: ComponentType<InboxItemProps>;
