@@ -1,5 +1,7 @@
 //! Pure. Validates a parsed configuration. Each error names the key and says how to fix it.
 
+use hubbub_auth::issuer::has_stray_syntax;
+
 use super::{Backend, Config};
 
 type Problem = (String, String);
@@ -151,7 +153,15 @@ pub(super) fn check_node_origin(key: &str, entry: &str) -> Result<(), Problem> {
 /// Accepts an origin only as a browser sends it: scheme, host and any non-default port.
 fn is_origin(origin: &str) -> bool {
     let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '?', '#', '@', ' ']);
-    origin.split_once("://").is_some_and(|(_, host)| is_host(host)) && !origin.contains('*') && origin == origin.to_lowercase()
+    let is_literal = !origin.contains('*') && !has_stray_syntax(origin);
+    origin.split_once("://").is_some_and(|(_, host)| is_host(host)) && is_literal && origin == origin.to_lowercase()
+}
+
+/// A JWT issuer's name may contain spaces, but a URL cannot.
+pub(super) fn check_issuers(key: &str, issuers: &[String]) -> Result<(), Problem> {
+    let is_invalid = |issuer: &String| has_stray_syntax(issuer) || (issuer.contains("://") && issuer.contains(' '));
+    let problem = "expected one issuer per entry, without quotes or brackets around it; in a variable, separate them with commas";
+    reject_if(issuers.iter().any(is_invalid), key, problem)
 }
 
 fn reject_if(is_invalid: bool, key: &str, problem: &str) -> Result<(), Problem> {
@@ -170,6 +180,53 @@ mod tests {
     #[test]
     fn the_defaults_are_valid() {
         assert_eq!(Config::default().check(), Ok(()));
+    }
+
+    /// The lists that guard access, each with two valid entries.
+    const ACCESS_LISTS: [(&str, &str, [&str; 2]); 13] = [
+        ("jwt", "required_claims", ["is_anonymous!=true", "role!=guest"]),
+        ("jwt", "allowed_groups", ["staff", "Domain Users"]),
+        ("jwt", "deny", ["invite", "create_rooms"]),
+        ("oidc", "required_claims", ["role!=guest", "amr=mfa"]),
+        ("oidc", "allowed_groups", ["staff", "Domain Users"]),
+        ("oidc", "allowed_domains", ["a.example", "b.example"]),
+        ("oidc", "deny", ["invite", "create_rooms"]),
+        ("auth", "linking_issuers", ["https://a.example", "my shop"]),
+        ("auth", "claiming_issuers", ["https://a.example", "https://b.example"]),
+        ("edge", "origins", ["https://a.example", "http://[::1]"]),
+        ("edge", "trusted_proxies", ["10.0.0.0/8", "192.0.2.1"]),
+        ("outbound", "allow", ["10.0.0.0/8", "192.0.2.1"]),
+        ("previews", "allow", ["10.0.0.0/8", "192.0.2.1"]),
+    ];
+
+    #[test]
+    fn an_access_list_is_read_as_it_was_meant_or_refused() {
+        let issuers = [
+            ("HUBBUB_JWT_ISSUER", "shop"),
+            ("HUBBUB_JWT_SECRET", "a shared secret of at least 32 bytes"),
+            ("HUBBUB_OIDC_ISSUER", "https://a.example"),
+            ("HUBBUB_OIDC_CLIENT_ID", "chat"),
+        ];
+        for (section, key, [a, b]) in ACCESS_LISTS {
+            let variable = format!("HUBBUB_{section}_{key}").to_uppercase();
+            let load = |text: &str| {
+                let environment = issuers.into_iter().chain([(variable.as_str(), text)]);
+                let loaded = crate::load_with_additions(None, environment.map(|(name, value)| (name.to_owned(), value.to_owned())));
+                loaded.map(|(loaded, additions)| loaded.to_json_with(&additions)[section][key].clone())
+            };
+            for text in [format!("{a},{b}"), format!(" {a} , {b}\r\n"), format!("{a},\r\n{b},\r\n")] {
+                assert_eq!(load(&text), Ok(serde_json::json!([a, b])), "{variable}={text}");
+            }
+            let bracketed = [format!("[\"{a}\"]"), format!("[\"{a}\", \"{b}\"]"), format!("[{a}]"), format!("[{a}, {b}]")];
+            let quoted = [format!("\"{a}\""), format!("'{a}'"), format!("\"{a},{b}\""), format!("{a}, \"{b}\"")];
+            let lines = [format!("{a}\r\n{b}\r\n"), format!("{a}\n{b}"), format!("{a} # a comment")];
+            // A group's name may contain spaces. Two names that are read as one admit nobody.
+            let spaced = (key != "allowed_groups").then(|| format!("{a} {b}"));
+            for text in bracketed.into_iter().chain(quoted).chain(lines).chain(spaced) {
+                let result = load(&text).map_err(|error| error.to_string());
+                assert!(result.as_ref().is_err_and(|error| error.starts_with(&variable)), "{variable}={text}: {result:?}");
+            }
+        }
     }
 
     #[test]

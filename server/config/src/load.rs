@@ -57,6 +57,10 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
     additions.is_signup_unset = !loader.sources.contains_key("auth.signup");
     config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
     additions.oidc.check(&config.oidc).map_err(|(path, problem)| loader.invalid_key(path, problem))?;
+    let auth = &additions.auth;
+    for (key, issuers) in [("auth.linking_issuers", &auth.linking_issuers), ("auth.claiming_issuers", &auth.claiming_issuers)] {
+        super::check::check_issuers(key, issuers).map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
+    }
     if !additions.cluster.slots.is_power_of_two() || additions.cluster.slots > cluster::state::SLOTS_MAX {
         return Err(loader.invalid_key("cluster.slots", "must be a power of two between 1 and 16,384".to_owned()));
     }

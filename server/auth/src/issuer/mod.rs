@@ -5,6 +5,7 @@ mod discovery;
 mod github;
 mod jwt;
 mod key_set;
+mod list_entry;
 mod oidc;
 mod providers;
 mod redeem;
@@ -15,6 +16,8 @@ mod sso_settings;
 mod verify;
 
 pub use jwt::JwtIssuers;
+#[doc(hidden)]
+pub use list_entry::has_stray_syntax;
 pub use oidc::OidcProvider;
 pub use providers::OidcProviders;
 pub use rules::ClaimRules;

@@ -4,9 +4,15 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::list_entry::{QUOTES, has_stray_syntax};
+
 const USERNAME_CLAIMS: [&str; 5] = ["preferred_username", "nickname", "cognito:username", "username", "user_metadata.user_name"];
 const OTHER_NAME_CLAIMS: [&str; 3] = ["full_name", "user_metadata.full_name", "user_metadata.name"];
 const GROUP_CLAIMS: [&str; 2] = ["groups", "cognito:groups"];
+const RULES_EXPECTED: &str = "expected rules such as amr=mfa or is_anonymous!=true, one per entry and without quotes or brackets inside it; \
+    in a variable, separate them with commas";
+const GROUPS_EXPECTED: &str =
+    "expected one group per entry, without quotes or brackets around it; in a variable, separate them with commas";
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -32,10 +38,24 @@ struct Rule<'a> {
 }
 
 impl<'a> Rule<'a> {
+    /// A misread `!=` rule would exclude nobody, so a rule that looks miscopied is invalid.
     fn parse(text: &'a str) -> Option<Self> {
         let (claim, value) = text.split_once('=')?;
         let rule = Self { claim: claim.trim_end_matches('!').trim(), value: value.trim(), excludes: claim.ends_with('!') };
-        (!rule.claim.is_empty() && !rule.value.is_empty() && !value.starts_with('=')).then_some(rule)
+        (rule.has_valid_claim() && rule.has_valid_value()).then_some(rule)
+    }
+
+    fn has_valid_claim(&self) -> bool {
+        let is_syntax = |c: char| c.is_control() || QUOTES.contains(&c) || "[]{}<>!,;".contains(c);
+        self.claim.starts_with(|c: char| c.is_alphanumeric() || c == '_') && !self.claim.contains(is_syntax)
+    }
+
+    /// A value may contain spaces and `=`, as in `CN=Blocked Users,OU=Groups`. In a second rule, a separator precedes the first `=`.
+    fn has_valid_value(&self) -> bool {
+        let is_separator = |c: char| c.is_whitespace() || ",;&|".contains(c);
+        let value = self.value;
+        let has_second_rule = value.contains("!=") || value.split_once('=').is_some_and(|(before, _)| before.contains(is_separator));
+        !(value.is_empty() || value.starts_with('=') || value.ends_with(is_separator) || has_second_rule || has_stray_syntax(value))
     }
 
     fn matches(&self, claims: &Value) -> bool {
@@ -45,8 +65,10 @@ impl<'a> Rule<'a> {
 
 impl ClaimRules {
     pub(super) fn problem(&self) -> Option<(&'static str, &'static str)> {
-        let is_invalid = self.required_claims.iter().any(|rule| Rule::parse(rule).is_none());
-        is_invalid.then_some(("required_claims", "expected rules such as \"amr=mfa\" or \"is_anonymous!=true\""))
+        if self.required_claims.iter().any(|rule| Rule::parse(rule).is_none()) {
+            return Some(("required_claims", RULES_EXPECTED));
+        }
+        self.allowed_groups.iter().any(|group| has_stray_syntax(group)).then_some(("allowed_groups", GROUPS_EXPECTED))
     }
 
     pub(super) fn has_rule_on(&self, claim: &str) -> bool {
@@ -136,7 +158,33 @@ mod tests {
         assert!(!admits(json!({ "tid": "c", "amr": "mfa" })));
         assert!(!admits(json!({ "tid": "a" })));
         assert!(!admits(json!({ "tid": "a", "amr": "mfa", "app": { "guest": true } })));
-        assert!(["tid", "=a", "tid==a", "tid!="].iter().all(|rule| Rule::parse(rule).is_none()));
+    }
+
+    #[test]
+    fn a_miscopied_rule_is_invalid() {
+        let incomplete = ["tid", "=a", "tid==a", "tid!=", "tid!==a"];
+        let claims = ["- role!=guest", "$.role!=guest", "\"role\"!=guest", "roles[0]!=guest", "role ! = guest", "role\r\ntid!=a"];
+        let values = ["role != \"guest\"", "role!='guest'", "role!=“guest”", "role!=guest\"", "role!=[guest, bot]", "role!=guest;"];
+        let joined = ["role!=guest tid!=a", "role!=guest tid=a", "role!=guest,tid=a", "role!=guest&&tid=a", "role!=guest\r\ntid=a"];
+        for text in incomplete.into_iter().chain(claims).chain(values).chain(joined) {
+            assert!(Rule::parse(text).is_none(), "{text}");
+        }
+    }
+
+    #[test]
+    fn unusual_names_and_values_are_matched() {
+        for (name, value) in [
+            ("groups", "CN=Blocked Users, OU=Groups"),
+            ("Cost Center", "Research & Development"),
+            ("https://a.example/org", "Acme, Inc."),
+            ("custom:name", "O'Brien"),
+            ("login", "renovate[bot]"),
+            ("team", "[EU] Team #2"),
+            ("sub", "YWJjZA=="),
+        ] {
+            let text = format!("{name} != {value}\r\n");
+            assert!(Rule::parse(&text).is_some_and(|rule| rule.excludes && rule.matches(&json!({ name: value }))), "{text}");
+        }
     }
 
     #[test]

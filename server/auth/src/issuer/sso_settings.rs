@@ -7,6 +7,7 @@ use features::tenants::Permission;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::list_entry::has_stray_syntax;
 use super::rules::ClaimRules;
 use super::settings::{Problem, is_http_url};
 
@@ -127,6 +128,11 @@ impl OidcSettings {
                 self.kind() == ProviderKind::Github && self.claims.has_rule_on("groups"),
                 "required_claims",
                 "use allowed_groups for GitHub's groups",
+            ),
+            (
+                self.allowed_domains.iter().any(|domain| has_stray_syntax(domain) || domain.contains([' ', ','])),
+                "allowed_domains",
+                "expected one domain per entry, without quotes or brackets around it; in a variable, separate them with commas",
             ),
             (secrets > 1, "client_secret_path", "set either it or client_secret"),
             (secrets == 0 && self.kind() == ProviderKind::Github, "client_secret", "is required for GitHub"),
