@@ -3,6 +3,7 @@
 mod accounts;
 mod claiming;
 mod default_signup;
+mod devices;
 mod external;
 mod grants;
 mod invites;

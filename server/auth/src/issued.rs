@@ -2,7 +2,7 @@
 //!
 //! Such clients come back every few minutes. They reuse one login per device, so that they do not evict the user's other devices.
 
-use schema::record::{Extended, Grant, Granted, Login};
+use schema::record::{Grant, Granted, Issuer, Login};
 use schema::rest::Tokens;
 use schema::{LoginId, UserId};
 use store::{Expect, Put, RecordsExt};
@@ -16,6 +16,13 @@ use super::{Auth, Delegation, Error, Identity, Origin, refresh_after_s};
 pub(super) const NO_REFRESH_TOKEN: [u8; 32] = [0; 32];
 /// The resolution of `last_used`.
 const TOUCH_MS: u64 = 60_000;
+
+/// A session from another issuer, or with other rights, is a different session. All API keys count as one issuer, so that a device keeps
+/// its login, and with it its pushes, when the backend changes its key.
+fn continues(stored: Grant, new: Grant) -> bool {
+    let is_same_issuer = stored.issuer == new.issuer || matches!((stored.issuer, new.issuer), (Issuer::ApiKey(_), Issuer::ApiKey(_)));
+    is_same_issuer && stored.account == new.account && stored.ceiling == new.ceiling
+}
 
 impl Auth {
     /// `delegation` limits the session's rights. Errors: `NotFound`, `Forbidden` for a disabled account.
@@ -44,18 +51,20 @@ impl Auth {
 
     async fn reuse_login(&self, user: UserId, origin: &Origin, grant: Grant) -> Result<Option<LoginId>, Error> {
         let now = self.now();
-        // A session from another issuer, or with other rights, is a different session.
         let is_reusable = |session: &Granted<Login>| {
             let login = &session.record;
-            let is_same = Grant { proved_at: grant.proved_at, ..grant_of(session) } == grant;
-            login.device == origin.device && login.token_hash == NO_REFRESH_TOKEN && !login.revoked && is_same
+            login.device == origin.device && login.token_hash == NO_REFRESH_TOKEN && !login.revoked && continues(grant_of(session), grant)
         };
-        let sessions = self.records().list::<Granted<Login>>(logins_of(user)).await?;
-        let Some((Extended { record: login, .. }, version)) = sessions.into_iter().find(|(session, _)| is_reusable(session)) else {
-            return Ok(None);
-        };
+        let has_same_issuer = |session: &Granted<Login>| grant_of(session).issuer == grant.issuer;
+        let mut sessions = self.records().list::<Granted<Login>>(logins_of(user)).await?;
+        sessions.retain(|(session, _)| is_reusable(session));
+        // Release 0.5.0 opened one login per key.
+        let best = sessions.into_iter().max_by_key(|(session, _)| (has_same_issuer(session), session.record.last_used));
+        let Some((session, version)) = best else { return Ok(None) };
+        let login = &session.record;
         let id = login.id;
-        if now < login.last_used + TOUCH_MS {
+        // A new key takes the login over at once, because the previous one may be revoked.
+        if has_same_issuer(&session) && now < login.last_used + TOUCH_MS {
             return Ok(Some(id));
         }
         let identity = Identity { user, login: id, device: origin.device };

@@ -9,6 +9,7 @@ use schema::{DeviceId, LoginId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
 use super::grants::grant_of;
+use super::issued::NO_REFRESH_TOKEN;
 use super::metrics::metrics;
 use super::{Auth, Error, Identity, Origin, SignedIn, clean_label, refresh, secret, token};
 
@@ -18,6 +19,12 @@ const ROWS_MAX: usize = 500;
 
 pub(super) fn logins_of(user: UserId) -> Range {
     Range::all(Login::partition(user), ROWS_MAX)
+}
+
+/// Clients that name no device count as one, unless they have a refresh token of their own, as file sync does.
+fn is_same_device(one: &Login, other: &Login) -> bool {
+    one.device == other.device
+        && (one.device != DeviceId::default() || [one, other].iter().all(|login| login.token_hash == NO_REFRESH_TOKEN))
 }
 
 impl Auth {
@@ -135,16 +142,23 @@ impl Auth {
         Err(Error::LoginRevoked)
     }
 
+    /// Ends all logins of the caller's device, and with them its pushes.
     pub async fn log_out(&self, identity: Identity) -> Result<(), Error> {
+        self.end_device(identity.user, identity.login, None).await.map(drop)
+    }
+
+    /// Undoes a sign-in that failed a later check. The device's other logins stay.
+    #[doc(hidden)]
+    pub async fn cancel_login(&self, identity: Identity) -> Result<(), Error> {
         self.end_login(identity.user, identity.login).await.map(drop)
     }
 
-    /// Signs out the login if `token` is its valid refresh token. Any other token has no effect.
+    /// Signs out the login's device if `token` is its valid refresh token. Any other token has no effect.
     pub async fn log_out_by_refresh(&self, token: &str) -> Result<(), Error> {
         let Some(claim) = refresh::parse(token) else { return Ok(()) };
         match self.login(claim.user, claim.login).await? {
             Some((session, _)) if session.record.token_hash == secret::hash(token) => {
-                self.end_login(claim.user, claim.login).await.map(drop)
+                self.end_device(claim.user, claim.login, None).await.map(drop)
             }
             _ => Ok(()),
         }
@@ -152,7 +166,29 @@ impl Auth {
 
     /// Signs out one of the user's own devices. Errors: `NotFound`.
     pub async fn revoke(&self, user: UserId, login: LoginId) -> Result<(), Error> {
-        if self.end_login(user, login).await? { Ok(()) } else { Err(Error::NotFound) }
+        if self.end_device(user, login, None).await? { Ok(()) } else { Err(Error::NotFound) }
+    }
+
+    /// Like `revoke`, but the caller stays signed in after removing an older login of their own device.
+    #[doc(hidden)]
+    pub async fn revoke_as(&self, caller: Identity, login: LoginId) -> Result<(), Error> {
+        if self.end_device(caller.user, login, Some(caller.login)).await? { Ok(()) } else { Err(Error::NotFound) }
+    }
+
+    /// Ends the login `id` and its device's other logins, apart from `except`. Returns whether `id` existed.
+    ///
+    /// A login that has ended cannot end later ones. `id` therefore ends last, so that a failed call can be repeated.
+    async fn end_device(&self, user: UserId, id: LoginId, except: Option<LoginId>) -> Result<bool, Error> {
+        let mut logins = self.logins(user).await?;
+        logins.retain(|(login, _)| !login.revoked);
+        if let Some((own, _)) = logins.iter().find(|(login, _)| login.id == id) {
+            for (other, _) in &logins {
+                if other.id != id && Some(other.id) != except && is_same_device(own, other) {
+                    self.end_login(user, other.id).await?;
+                }
+            }
+        }
+        self.end_login(user, id).await
     }
 
     /// Signs out every device of the user, apart from `except`.

@@ -18,6 +18,6 @@ pub async fn sign_out_others(State(http): State<Http>, Caller(who): Caller) -> R
 }
 
 pub async fn sign_out(State(http): State<Http>, Caller(who): Caller, Params(login): Params<LoginId>) -> Result<StatusCode, Problem> {
-    http.0.auth.revoke(who.user, login).await?;
+    http.0.auth.revoke_as(who, login).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,6 +1,6 @@
 // FCM and APNs, against a local server that enforces their published rules.
 
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomUUID } from 'node:crypto';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { checkServices, readinessOf } from '../src/diagnostics';
@@ -8,6 +8,8 @@ import { apnsError, fcmError, MobilePush, type Phone } from '../src/mobile-push'
 import { HubbubNode } from '../src/node';
 import { notificationsOf, until } from '../src/notified';
 import { beforeAllWith } from '../src/tools';
+import { Actor } from './support/actor';
+import { appUser, createKey } from './support/tenant';
 
 const service = new MobilePush();
 let node: HubbubNode;
@@ -144,4 +146,23 @@ test('the configuration check tells valid credentials from wrong ones', async ()
   onTestFinished(() => other.stop());
   expect(await checkServices(env)).toEqual({ fcm: 'ok', apns: 'ok' });
   expect((await checkServices({ ...env, HUBBUB_PUSH_APNS_TEAM_ID: 'OTHER' })).apns).toContain('InvalidProviderToken');
+});
+
+// Last, because an API key changes the default of `auth.signup`.
+test('a subscription outlasts a change of API key, and ends when any login of its device signs out', async () => {
+  const oldKey = createKey(node, 'old');
+  const newKey = createKey(node, 'new');
+  const laptop = await appUser(oldKey, 'ann');
+  const device = randomUUID();
+  const phone = async (key: Actor, refresh = false) =>
+    new Actor(node.url, await key.ask<{ access: string }>(`POST /server/users/${laptop.id}/tokens`, { device, refresh }));
+  const subscribe = (by: Actor) => by.ask('POST /push/subscriptions', { provider: 'fcm', token: randomUUID() });
+  const subscriptions = async () => (await laptop.read('/push/subscriptions')).match(/"fcm"/g)?.length ?? 0;
+
+  await subscribe(await phone(oldKey));
+  // A login has one subscription per provider, so a second login would add one.
+  await subscribe(await phone(newKey));
+  expect(await subscriptions()).toBe(1);
+  await (await phone(newKey, true)).ask('POST /auth/logout', {});
+  expect(await subscriptions()).toBe(0);
 });

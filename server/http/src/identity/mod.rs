@@ -40,7 +40,7 @@ fn identity_of(vouched: &Vouched) -> LinkedIdentity {
 async fn recheck(http: &Http, session: Identity, vouched: &Vouched) -> Result<(), Problem> {
     let checked = http.0.auth.check_can_sign_in(session.user, &identity_of(vouched)).await;
     if checked.is_err() {
-        http.0.auth.log_out(session).await?;
+        http.0.auth.cancel_login(session).await?;
     }
     Ok(checked?)
 }
