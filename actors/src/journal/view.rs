@@ -42,9 +42,10 @@ impl View {
         size_of::<RoomSettings>() + self.settings.name.len() + self.settings.topic.len()
     }
 
-    /// Returns the other user of a direct room, or `user` in a direct room with oneself.
+    /// Returns the other user of a direct room, or `user` in a direct room with oneself. `None` if `user` is not one of the two.
     pub fn peer(&self, user: UserId) -> Option<UserId> {
-        self.pair.map(|(a, b)| if a == user { b } else { a })
+        let (a, b) = self.pair?;
+        if a == user { Some(b) } else { (b == user).then_some(a) }
     }
     /// Returns true if a user who joined at seq `since` is certainly still a member as of this view; false is inconclusive.
     pub fn is_still_member(&self, since: u64) -> bool {

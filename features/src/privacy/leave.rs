@@ -5,13 +5,15 @@ use std::cmp::Reverse;
 use schema::client::RoomCommand;
 use schema::record::ErasureRow;
 use schema::rest::ErasureStage;
-use schema::{Role, RoomId, RoomKind, UserId};
+use schema::{EventBody, Role, RoomId, RoomKind, UserId};
 
 use crate::Host;
 
 const PAGE: usize = 1_000;
 
 /// Does nothing if the room belongs to another stage. The members of a direct room never change.
+///
+/// The user need never have been a member: viewers and the authors of imported messages also write to rooms.
 pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyhow::Result<()> {
     let (user, Some(view)) = (erasure.user, host.room(room).await?) else { return Ok(()) };
     let stage = if view.kind == RoomKind::Workspace { ErasureStage::Workspaces } else { ErasureStage::Rooms };
@@ -26,7 +28,8 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
     // A refusal fails the step, and the retry decides again from current state.
     let submit = |act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act);
     let is_deleted = host.is_deleted(room).await?;
-    if let Some(role) = host.role(room, user).await? {
+    let role = host.role(room, user).await?;
+    if let Some(role) = role {
         if role == Role::Owner
             && !is_deleted
             && let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await?
@@ -42,10 +45,24 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
     }
     // Nobody could ever read or delete such a room. A channel belongs to its workspace, and a room with a derived id to its backend.
     let is_abandoned = !is_deleted && view.kind != RoomKind::Channel && room.is_client_generated();
-    if is_abandoned && host.members_unchecked(room, None, 2).await?.iter().all(|(member, _)| [user, UserId::ASSISTANT].contains(member)) {
+    if is_abandoned
+        && host.members_unchecked(room, None, 2).await?.iter().all(|(member, _)| [user, UserId::ASSISTANT].contains(member))
+        && (role.is_some() || has_left(host, room, user, view.head).await?)
+    {
         submit(RoomCommand::DeleteRoom).await?;
     }
     Ok(())
+}
+
+/// Whether the room's history has the user's removal. It reads the newest events first.
+async fn has_left(host: &Host, room: RoomId, user: UserId, head: u64) -> Result<bool, store::Error> {
+    for to in (1..=head).rev().step_by(PAGE) {
+        let events = host.surviving_events_unchecked(room, to.saturating_sub(PAGE as u64) + 1, to).await?;
+        if events.iter().any(|event| matches!(event.body, EventBody::Member { user: removed, role: None, .. } if removed == user)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The answers in a private chat with the assistant or another bot repeat what the user told it.

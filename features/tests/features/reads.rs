@@ -13,6 +13,7 @@ use features::privacy::{Accounts, Eraser, Erasures, Indexer, Ledger};
 use features::retention::Retention;
 use features::tenants::issuer_in;
 use schema::client::RoomCommand;
+use schema::event::Origin;
 use schema::record::ManagedAccount;
 use schema::rest::{ErasureRequester, ErasureStage, LinkedIdentity};
 use schema::{RoomId, RoomKind, RoomSettings, UserId};
@@ -21,7 +22,7 @@ use store::{Expect, RecordsExt, SimStore};
 use uuid::Uuid;
 
 use crate::chat;
-use crate::fixture::{self, Cluster, until};
+use crate::fixture::{self, Cluster, Process, until};
 use crate::moderation::{run, submit, user};
 
 fn start() -> Cluster {
@@ -103,26 +104,76 @@ impl Accounts for NoAccounts {
     }
 }
 
-#[test]
-fn erasure_removes_a_bots_private_answers_but_not_a_friends() {
-    let (cluster, folder) = (start(), tempfile::tempdir().unwrap());
-    let node = &cluster.nodes[0];
+fn erase(node: &Process, user: UserId) {
+    let folder = tempfile::tempdir().unwrap();
     let host = &node.host;
-    let [ann, bot, friend] = [1, 2, 3].map(chat::user);
-    let answers = [bot, friend].map(|peer| {
-        let room = chat::direct(node, ann, peer);
-        (room, chat::post(node, peer, room, "about your illness"))
-    });
     let erasures = Erasures::new(host.clone());
     node.runtime.block_on(async {
-        Bots::new(Registry::new(host.clone())).register(bot).await.unwrap();
         let ledger = Ledger { path: folder.path().join("erasures") };
         let eraser = Eraser { erasures: erasures.clone(), accounts: Arc::new(NoAccounts), personal_data: Vec::new(), ledger };
         tokio::spawn(feed::run(host.clone(), Indexer::new(host.clone(), Retention::new(host.clone())), feed::Limits::default()));
         tokio::spawn(eraser.work());
     });
-    let stage = || node.runtime.block_on(erasures.request(ann, ErasureRequester::ApiKey)).unwrap().stage;
+    let stage = || node.runtime.block_on(erasures.request(user, ErasureRequester::ApiKey)).unwrap().stage;
     until("the erasure finishes", || stage() == ErasureStage::Done);
-    let remaining = answers.map(|(room, seq)| node.runtime.block_on(host.messages_at(room, &[seq])).unwrap().0.len());
-    assert_eq!(remaining, [0, 1]);
+}
+
+fn register_bot(node: &Process, bot: UserId) {
+    node.runtime.block_on(async { Bots::new(Registry::new(node.host.clone())).register(bot).await.unwrap() });
+}
+
+fn import(node: &Process, author: UserId, room: RoomId) -> u64 {
+    let origin = Some(Origin { at: 1_600_000_000_000, thread: None });
+    chat::submit(node, author, room, RoomCommand::Post { text: "imported".into(), reply: None, origin })
+}
+
+fn is_kept(node: &Process, room: RoomId, seq: u64) -> bool {
+    !node.runtime.block_on(node.host.messages_at(room, &[seq])).unwrap().0.is_empty()
+}
+
+#[test]
+fn erasure_removes_a_bots_private_answers_but_not_a_friends() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    let [ann, bot, friend] = [1, 2, 3].map(chat::user);
+    let answers = [bot, friend].map(|peer| {
+        let room = chat::direct(node, ann, peer);
+        (room, chat::post(node, peer, room, "about your illness"))
+    });
+    register_bot(node, bot);
+    erase(node, ann);
+    assert_eq!(answers.map(|(room, seq)| is_kept(node, room, seq)), [false, true]);
+}
+
+#[test]
+fn erasing_an_imported_author_keeps_the_rest_of_other_users_direct_rooms() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    let [ann, bot, ben, employee] = [1, 2, 3, 4].map(chat::user);
+    let rooms = [(ann, bot), (bot, ben)].map(|(first, second)| {
+        let room = chat::direct(node, first, second);
+        (room, [chat::post(node, first, room, "hello"), import(node, employee, room), chat::post(node, second, room, "hello")])
+    });
+    register_bot(node, bot);
+    erase(node, employee);
+    for (room, seqs) in rooms {
+        assert_eq!(seqs.map(|seq| is_kept(node, room, seq)), [true, false, true]);
+    }
+}
+
+#[test]
+fn erasure_deletes_a_group_without_members_only_if_the_user_was_one() {
+    let cluster = start();
+    let node = &cluster.nodes[0];
+    let [ann, employee] = [1, 2].map(chat::user);
+    let rooms = [ann, employee].map(|owner| {
+        let room = RoomId(Uuid::now_v7());
+        let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() };
+        chat::submit(node, owner, room, create);
+        import(node, employee, room);
+        chat::submit(node, UserId::SYSTEM, room, RoomCommand::Kick { user: owner });
+        room
+    });
+    erase(node, employee);
+    assert_eq!(rooms.map(|room| node.runtime.block_on(node.host.is_deleted(room)).unwrap()), [false, true]);
 }
