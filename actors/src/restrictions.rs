@@ -77,6 +77,19 @@ pub trait RestrictionSource: Send + Sync {
     /// `None` if [`Self::concealed`] can already answer for all these users.
     fn load_concealed(&self, users: &[UserId]) -> Option<Load>;
 
+    /// Whether [`Self::is_presence_open`] can be true. The answer must not change while the node runs.
+    #[doc(hidden)]
+    fn has_open_presence(&self) -> bool {
+        false
+    }
+
+    /// Whether the viewer sees the user's presence even without a shared room. `None` as for [`Self::concealed`], until
+    /// [`Self::load_concealed`] has loaded both users.
+    #[doc(hidden)]
+    fn is_presence_open(&self, _user: UserId, _viewer: UserId) -> Option<bool> {
+        Some(false)
+    }
+
     /// Whether any user may have rooms in [`Concealed::Rooms`]. It spares receipts a look-up per user.
     fn conceals_rooms(&self) -> bool;
 

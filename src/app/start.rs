@@ -85,7 +85,7 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let cluster = Box::pin(join_cluster(config, &health, &store, peers.clone())).await?;
     let ephemeral = data::ephemeral(config, store.installation, &health)?;
     let startup = Startup { config, health, store, records, ephemeral, cluster };
-    let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
+    let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?.with_signal_rate(additions.limits.user_signals_per_second);
     let actors = startup.start_actors(peers, prepared.queues(), additions).await?;
     let host = features::Host::new(actors.node.clone());
     let (features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues(), additions).await?;
@@ -193,7 +193,7 @@ impl Startup<'_> {
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
         // Other nodes forward posts as soon as the first slot is served.
         let tenants = features::tenants::Tenants::with_policy(host.clone(), config.user_policy());
-        let moderation = Moderation::start_with(&host, tenants);
+        let moderation = Moderation::start_with(&host, tenants.with_open_presence(additions.privacy.open_presence));
         let engagement = Engagement::new(host, active.clone());
         placement::watch_tables(member.clone(), node.clone(), initial_table);
         node.wait_until_serving().await?;

@@ -85,7 +85,7 @@ impl Node {
                 Ok(()) => return self.watch(user, connection, e.id, e.users),
                 Err(code) => return self.refuse(connection, e.id, code),
             },
-            ClientEvent::Typing(_) | ClientEvent::Signal(_) if self.admit_ephemeral().is_err() => return,
+            ClientEvent::Typing(_) if self.admit_ephemeral().is_err() => return,
             ClientEvent::Typing(e) => return self.typing(user, e.room, e.on),
             ClientEvent::Signal(e) => return self.signal(user, connection, e),
             // The I/O worker has applied it, and lists only the newly shown rooms that the user is a member of.
@@ -166,7 +166,9 @@ impl Node {
         }
         self.services.sessions.init_ownership();
         // The watch is registered at once, so that a later one replaces it. Only its answer waits for the load.
-        let load = self.reader().restrictions.get().and_then(|source| source.load_concealed(&users));
+        let load = self.reader().restrictions.get().and_then(|source| {
+            if source.has_open_presence() { source.load_concealed(&[&users[..], &[user]].concat()) } else { source.load_concealed(&users) }
+        });
         let may_reconnect = |user| self.services.sessions.may_reconnect(user);
         let (users, changed) = self.services.presence.watch(connection, user, users, load.is_some(), may_reconnect);
         let respond = move |subscribers: &Subscribers, users| {
@@ -196,14 +198,22 @@ impl Node {
     }
 
     fn signal(&self, user: UserId, connection: ConnectionId, signal: Signal) {
+        if let Err(why) = self.admit_ephemeral().and_then(|()| self.route_signal(user, connection, signal)) {
+            self.services.delivery.refuse_signal(connection, why);
+        }
+    }
+
+    fn route_signal(&self, user: UserId, connection: ConnectionId, signal: Signal) -> Result<(), Refused> {
         let Signal { room, kind, data } = signal;
         if kind.len() + data.len() > limits::SIGNAL_BYTES_MAX {
-            return;
+            return Err(Refused { code: ErrorCode::TooLong, why: "fields `kind`, `data`: exceed `signal_bytes_max` together" });
         }
-        match self.services.reader.owner(room) {
-            None => self.services.delivery.signal(schema::server::Signal { room, user, kind, data }, connection),
-            Some(owner) => _ = self.services.peers.send(owner, &PeerMessage::Signal { room, user, kind, data, connection }),
-        }
+        let Some(owner) = self.services.reader.owner(room) else {
+            self.services.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);
+            return Ok(());
+        };
+        let is_sent = self.services.peers.send(owner, &PeerMessage::Signal { room, user, kind, data, connection });
+        is_sent.then_some(()).ok_or(ErrorCode::Unavailable.into())
     }
 
     /// Sets a read marker without a connection, for REST. The marker is stored before this returns, because no client would resend it.

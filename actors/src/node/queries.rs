@@ -14,12 +14,13 @@ use schema::wire::Format;
 use schema::{ErrorCode, Role, RoomId, UserId, limits, rest};
 
 use super::Node;
+use crate::delivery::presence::ANY_ROOM;
 use crate::delivery::{room_state, stored_receipts};
 use crate::error::{Refused, code_of};
 use crate::history::EncodedPage;
 use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged, presence_rooms};
 use crate::limits::shed::Class;
-use crate::restrictions::Concealed;
+use crate::restrictions::{Concealed, RestrictionSource};
 
 /// Maximum concurrent view reads for one room list.
 const CONCURRENT_VIEWS_MAX: usize = 64;
@@ -230,7 +231,7 @@ impl Node {
         self.services.reader.page_after(room, after, limit).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)
     }
 
-    /// The presence of `users` as `user` may see it, which requires a shared room. Costs one store lookup and one RPC per node in all.
+    /// The presence of `users` as `user` may see it. Costs one store lookup and one RPC per node in all, or two with open presence.
     pub async fn presence_of(&self, user: UserId, users: &[UserId]) -> Result<Vec<UserStatus>, ErrorCode> {
         self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
         let mut rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
@@ -251,7 +252,30 @@ impl Node {
             };
             *presence = self.presence_among(user, shared, &[presence.user]).await.remove(0);
         }
+        if source.has_open_presence() {
+            self.reveal_open_presence(&*source, user, &mut statuses).await?;
+        }
         Ok(statuses)
+    }
+
+    /// Replaces `offline` with the real status where the viewer needs no shared room to see it.
+    async fn reveal_open_presence(
+        &self,
+        source: &dyn RestrictionSource,
+        viewer: UserId,
+        statuses: &mut [UserStatus],
+    ) -> Result<(), ErrorCode> {
+        let hidden: Vec<UserId> = statuses.iter().filter(|seen| seen.status == Status::Offline).map(|seen| seen.user).collect();
+        let mut online = self.presence_among(UserId::SYSTEM, vec![ANY_ROOM], &hidden).await;
+        online.retain(|real| real.status != Status::Offline);
+        let involved: Vec<UserId> = online.iter().map(|real| real.user).chain([viewer]).collect();
+        if let Some(load) = source.load_concealed(&involved) {
+            load.await?;
+        }
+        for real in online.iter().filter(|real| source.is_presence_open(real.user, viewer) == Some(true)) {
+            statuses.iter_mut().filter(|seen| seen.user == real.user).for_each(|seen| *seen = real.clone());
+        }
+        Ok(())
     }
 
     /// The presence of `users`, in the same order, as `user` would see it as a member of `rooms`.

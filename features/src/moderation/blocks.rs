@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schema::future::boxed;
-use schema::record::{BlockList, HiddenMembers, Record, RequestList, RequestState, StoredRequest, User};
+use schema::record::{BlockList, HiddenMembers, Record, RequestList, RequestState, StoredRequest, Tenancy, TenancyKind, User};
 use schema::{ErrorCode, RoomId, UserId};
 use store::Range;
 use store::records::decode;
@@ -24,6 +24,8 @@ pub(super) struct Lists {
     /// Sorted.
     blocked: Vec<UserId>,
     pub requests: Vec<StoredRequest>,
+    /// Whether `privacy.open_presence` applies to the user. It is cached here, so that one entry per user decides about presence.
+    pub has_open_presence: bool,
 }
 
 impl Lists {
@@ -47,7 +49,9 @@ fn stays_unaccepted(request: &StoredRequest) -> bool {
     request.state == RequestState::Pending || request.state == RequestState::Declined && request.room.is_direct()
 }
 
-pub(super) struct ListSource;
+pub(super) struct ListSource {
+    has_open_presence: bool,
+}
 
 impl Source for ListSource {
     type Value = Lists;
@@ -67,6 +71,7 @@ impl Source for ListSource {
                 lists.requests = decode::<RequestList>(&row)?.requests;
             }
         }
+        lists.has_open_presence = self.has_open_presence && host.records().get(Tenancy::key_of(TenancyKind::User, user)).await?.is_none();
         Ok(lists)
     }
 
@@ -101,7 +106,11 @@ pub struct Blocks {
 
 impl Blocks {
     pub fn new(host: Host) -> Self {
-        Self { lists: Cache::new(host.clone(), ListSource), hidden: Cache::new(host.clone(), HiddenSource), host }
+        Self::with_open_presence(host, false)
+    }
+
+    pub(super) fn with_open_presence(host: Host, has_open_presence: bool) -> Self {
+        Self { lists: Cache::new(host.clone(), ListSource { has_open_presence }), hidden: Cache::new(host.clone(), HiddenSource), host }
     }
 
     /// Whether `user` has blocked `other`.

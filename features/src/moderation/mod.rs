@@ -77,7 +77,7 @@ impl Moderation {
         telemetry::register();
         let settings = Settings::new(host.clone());
         let reports = Reports::new(host.clone());
-        let blocks = Blocks::new(host.clone());
+        let blocks = Blocks::with_open_presence(host.clone(), tenants.has_open_presence);
         let flags = flags::start(host.clone(), reports.clone());
         let enforcer =
             Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags, tenants.clone()));

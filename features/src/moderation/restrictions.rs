@@ -87,6 +87,19 @@ impl RestrictionSource for Enforcer {
         self.lists_of(users, now_ms()).err()
     }
 
+    fn has_open_presence(&self) -> bool {
+        self.tenants.has_open_presence
+    }
+
+    fn is_presence_open(&self, user: UserId, viewer: UserId) -> Option<bool> {
+        // The system user stands for an API key, which may be limited to a tenant.
+        if !self.tenants.has_open_presence || viewer == UserId::SYSTEM {
+            return Some(false);
+        }
+        let lists = self.blocks.lists.peek_or_load(user.0)?;
+        Some(lists.has_open_presence && !lists.blocks(viewer) && self.blocks.lists.peek_or_load(viewer.0)?.has_open_presence)
+    }
+
     fn conceals_rooms(&self) -> bool {
         self.settings.cache.peek_or_load(SERVER.0).is_none_or(|server| server.message_requests)
     }

@@ -31,6 +31,7 @@ use crate::{Error, Host};
 pub struct Tenants {
     host: Host,
     policy: Arc<Policy>,
+    pub(crate) has_open_presence: bool,
 }
 
 impl Tenants {
@@ -40,7 +41,13 @@ impl Tenants {
     }
 
     pub fn with_policy(host: Host, policy: Policy) -> Self {
-        Self { host, policy: Arc::new(policy) }
+        Self { host, policy: Arc::new(policy), has_open_presence: false }
+    }
+
+    /// Sets whether users outside tenants see each other's presence without sharing a room.
+    #[doc(hidden)]
+    pub fn with_open_presence(self, has_open_presence: bool) -> Self {
+        Self { has_open_presence, ..self }
     }
 
     /// The tenant that owns the account. Joining a workspace does not make a user its property.

@@ -16,6 +16,7 @@ pub struct Additions {
     pub auth: AuthAdditions,
     pub cluster: ClusterAdditions,
     pub cql: CqlAdditions,
+    pub limits: LimitsAdditions,
     pub oidc: OidcAdditions,
     pub privacy: PrivacyAdditions,
     pub trace: TraceAdditions,
@@ -120,16 +121,37 @@ impl Default for CqlAdditions {
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+pub struct LimitsAdditions {
+    /// Signals per user and node, with bursts of twice as many. Beyond it: `rate_limited`.
+    ///
+    /// Signals do not count against `user_events_per_minute`, but may always be sent at that rate and with that burst.
+    pub user_signals_per_second: u32,
+}
+
+impl Default for LimitsAdditions {
+    fn default() -> Self {
+        Self { user_signals_per_second: 30 }
+    }
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
 pub struct PrivacyAdditions {
     /// Keep the earlier text of edited messages, and show it to the room's members.
     ///
     /// With `false`, each new edit permanently removes the earlier text, and that of older edits is hidden. Set it on every node.
     pub edit_history: bool,
+    /// Let users outside tenants see each other's presence without sharing a room, as a friends list needs.
+    ///
+    /// Any such user who knows another's ID then sees their presence, unless that user is invisible or has blocked them.
+    /// Set it on every node.
+    pub open_presence: bool,
 }
 
 impl Default for PrivacyAdditions {
     fn default() -> Self {
-        Self { edit_history: true }
+        Self { edit_history: true, open_presence: false }
     }
 }
 

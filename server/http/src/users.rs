@@ -100,7 +100,7 @@ pub(super) fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
     }
 }
 
-/// Adds status text and presence. Users who share no room with the caller appear offline.
+/// Adds status text and presence. Users whose presence the caller may not see appear offline.
 async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Result<Vec<FullProfile>, Problem> {
     let ids: Vec<UserId> = profiles.iter().map(|profile| profile.id).collect();
     let presence = http.0.node.presence_of(who.user, &ids).await?;

@@ -1,4 +1,5 @@
-//! Decides who sees a user's presence: those who share a room with the user, unless the user conceals it from them.
+//! Decides who sees a user's presence: those to whom it is open, and those who share a room with the user, unless the user conceals it
+//! from them.
 
 use schema::server::UserStatus;
 use schema::{ConnectionId, UserId};
@@ -43,12 +44,18 @@ impl Shard {
         if viewer.id == user {
             return true;
         }
+        let source = self.source.get();
+        match source.as_ref().map_or(Some(false), |source| source.is_presence_open(user, viewer.id)) {
+            None => return previous,
+            Some(true) => return true,
+            Some(false) => {}
+        }
         let viewer_rooms = viewer.rooms.lock();
         let user_rooms = self.rooms(&user);
         if !intersects(&viewer_rooms, user_rooms) {
             return false;
         }
-        let Some(source) = self.source.get() else { return true };
+        let Some(source) = source else { return true };
         match source.concealed(user, viewer.id) {
             None => previous,
             Some(Concealed::Everything) => false,

@@ -1,6 +1,6 @@
 //! The node's presence table: attached users, their statuses, and the connections that watch them.
 //!
-//! Sessions decide statuses; this table stores and distributes the latest one. A status is visible only to users who share a room. To all
+//! Sessions decide statuses; this table stores and distributes the latest one. `conceal` decides who may see a status. To all
 //! others, the user is indistinguishable from one who does not exist.
 //!
 //! The table is sharded by user, and a user's status and watchers change under one lock. Locks are taken in this order: `batches`, a shard,
@@ -26,6 +26,9 @@ pub use attachment::{Attachment, CacheGeneration};
 use disconnected::DisconnectedUsers;
 use outbox::Outbox;
 use watch::{Watcher, Watches};
+
+/// With this as its only room, the system user sees every status. A node of release 0.5.0 reports those users as offline.
+pub(crate) const ANY_ROOM: RoomId = RoomId::from_bytes([0; 16]);
 
 pub struct Presence {
     shards: Sharded<Shard>,
@@ -293,10 +296,12 @@ impl Presence {
 
     /// Returns the statuses of `users` as seen by `user`, who is in `rooms` and need not be connected.
     pub fn statuses_for(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>, users: &[UserId]) -> Vec<UserStatus> {
+        let rooms: Vec<RoomId> = rooms.into_iter().collect();
+        let sees_all = user == UserId::SYSTEM && rooms == [ANY_ROOM];
         let rooms = self.interner.acquire(rooms);
         let status_of = |other: &UserId| {
             let shard = self.shard(*other);
-            shard.visible_status(*other, *other == user || intersects(&rooms, shard.rooms(other)))
+            shard.visible_status(*other, sees_all || *other == user || intersects(&rooms, shard.rooms(other)))
         };
         let statuses = users.iter().map(status_of).collect();
         self.interner.release(&rooms);

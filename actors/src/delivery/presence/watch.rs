@@ -1,4 +1,4 @@
-//! Presence watches: local connections that receive a user's status for as long as they share a room with that user.
+//! Presence watches: local connections that receive a user's status for as long as they may see it.
 //!
 //! A watch has two halves. The watched user's shard holds the `Watcher`, and the watching user's shard lists whom that user watches.
 
