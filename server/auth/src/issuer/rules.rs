@@ -9,8 +9,8 @@ use super::list_entry::{QUOTES, has_stray_syntax};
 const USERNAME_CLAIMS: [&str; 5] = ["preferred_username", "nickname", "cognito:username", "username", "user_metadata.user_name"];
 const OTHER_NAME_CLAIMS: [&str; 3] = ["full_name", "user_metadata.full_name", "user_metadata.name"];
 const GROUP_CLAIMS: [&str; 2] = ["groups", "cognito:groups"];
-const RULES_EXPECTED: &str = "expected rules such as amr=mfa or is_anonymous!=true, one per entry and without quotes or brackets inside it; \
-    in a variable, separate them with commas";
+const RULES_EXPECTED: &str = "expected rules such as amr=mfa or is_anonymous!=true, one per entry and without quotes or brackets \
+    inside it; in a variable, separate them with commas";
 const GROUPS_EXPECTED: &str =
     "expected one group per entry, without quotes or brackets around it; in a variable, separate them with commas";
 
