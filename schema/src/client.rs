@@ -265,7 +265,7 @@ plain! {
     }
     /// Request the state hash of the events `from` to `to`, inclusive.
     StateHash { id: u32, room: RoomId, from: u64, to: u64 }
-    /// Send ephemeral data (at most 4 KiB) to the other members. No response.
+    /// Send ephemeral data (at most 4 KiB) to the other members, in order. Only a refusal is answered, with the id 0.
     Signal { room: RoomId, kind: String, data: String }
     /// Check the connection. Below level 5, send it when nothing else was sent for one heartbeat interval.
     Ping { id: u32 }

@@ -148,6 +148,7 @@ impl RoomCommand {
     #[doc(hidden)]
     pub fn capability(&self) -> Capability {
         match self {
+            Self::PostMessage(message) if message.is_silent() => Capability::OwnedReceipts,
             Self::Post { text: _, reply: _, origin: _ }
             | Self::Edit { target: _, text: _ }
             | Self::Delete { target: _, reason: _ }

@@ -59,7 +59,7 @@ pub enum Capability {
     AccessRules,
     /// Nodes report their release to each other, and the data refuses every release that would ignore its access rules.
     ReleaseCheck,
-    /// A room's owner stores read receipts, and a reattachment returns the user's markers and drafts.
+    /// A room's owner stores read receipts, a reattachment returns the user's markers and drafts, and messages can be silent.
     OwnedReceipts,
 }
 
@@ -81,7 +81,12 @@ const CAPABILITIES: [Row; 6] = [
     Row { capability: Capability::Applications, level: 2, version: [0, 3, 0], stores: &[] },
     Row { capability: Capability::AccessRules, level: 2, version: [0, 4, 0], stores: &[] },
     Row { capability: Capability::ReleaseCheck, level: 3, version: [0, 5, 0], stores: &[] },
-    Row { capability: Capability::OwnedReceipts, level: 4, version: [0, 6, 0], stores: &[] },
+    Row {
+        capability: Capability::OwnedReceipts,
+        level: 4,
+        version: [0, 6, 0],
+        stores: &["record owned_page", "record owned_shard", "type OwnedPage", "type OwnedShard", "event message_silent"],
+    },
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].

@@ -82,6 +82,20 @@ fn rate_limited_user_gets_a_retry_delay_but_may_page_and_ping() {
 }
 
 #[test]
+fn signals_have_a_limit_of_their_own() {
+    const FLOOD: usize = 1_000;
+    let edge = TestEdge::with(Limits { user_events_burst: 1, user_events_per_minute: 1, ..Limits::default() });
+    let (mut client, _) = edge.member(user(1), &[]);
+    let signal = format!(r#"{{"signal":{{"room":"{}","kind":"aim","data":""}}}}"#, room(1));
+    client.write(&crate::support::ws_client::frame(0x81, signal.as_bytes()).repeat(FLOOD));
+    client.send_text(r#"{"watch":{"id":1,"users":[]}}"#);
+    assert!(matches!(client.event(), ServerEvent::Error(refusal) if (refusal.id, refusal.code) == (0, ErrorCode::RateLimited)));
+    // The `watch` ends the count, so it was admitted too.
+    let admitted = (0..).take_while(|_| matches!(edge.next_client_event().1, schema::ClientEvent::Signal(_))).count();
+    assert!((60..FLOOD).contains(&admitted), "{admitted}");
+}
+
+#[test]
 fn socket_over_the_user_limit_replaces_the_idlest() {
     let edge = TestEdge::with(Limits { connections_per_user_max: 2, ..Limits::default() });
     let (mut first, _) = edge.member(user(1), &[]);

@@ -10,6 +10,8 @@ mod room_sets;
 mod routed_receipts;
 pub mod rpc;
 mod service;
+mod signal_queues;
+mod signals;
 pub(crate) mod stored_receipts;
 pub mod subscribers;
 mod topics;

@@ -99,24 +99,6 @@ impl Delivery {
         }
         session_room
     }
-    pub(crate) fn typing(self: &Arc<Self>, room: RoomId, user: UserId, on: bool) {
-        self.if_member(room, user, move |ctx| ctx.relay.typing(room, user, on, ctx.router.elapsed_ms()));
-    }
-    pub(crate) fn signal(self: &Arc<Self>, signal: schema::server::Signal, from: ConnectionId) {
-        let room = signal.room;
-        let user = signal.user;
-        self.if_member(room, user, move |ctx| ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from)));
-    }
-    /// Runs `then` if the user may signal in the room. Does nothing if the room has no subscribers.
-    fn if_member(self: &Arc<Self>, room: RoomId, user: UserId, then: impl FnOnce(&Arc<Self>) + Send + 'static) {
-        let Some(view) = self.subscribers.view(room) else { return };
-        let ctx = self.clone();
-        run_or_spawn(async move {
-            if ctx.reader.may_signal(user, room, &view, ctx.presence.lists_room(user, room)).await {
-                then(&ctx);
-            }
-        });
-    }
 
     /// Forwards a local connection's message to the session owner. `request` identifies the connection and request ID that await a
     /// response; they get one even if the message is lost. `send` returns false if it could not send the message.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use schema::fate::Removal;
 use schema::peer::SessionRoom;
-use schema::{RoomId, UserId};
+use schema::{Event, EventBody, RoomId, UserId};
 use store::Error;
 use store::memory::{Bounds, Cache};
 
@@ -15,6 +15,8 @@ use super::{AnnotatedMessages, Counted, PageStart, Reader, Unread, View, room_st
 use crate::journal::weight;
 
 const PARTICIPANTS_MAX: usize = 10;
+/// How many of the newest messages each attempt searches for one with text.
+const PREVIEW_SEARCHES: [usize; 3] = [1, 20, 200];
 /// For each of the two caches.
 const BOUNDS: Bounds = Bounds::up_to(16 << 20);
 
@@ -46,7 +48,7 @@ impl Default for InboxCache {
 }
 
 impl Reader {
-    /// Returns the room's last message, and its first members.
+    /// Returns the room's last message with text, and its first members.
     pub(crate) async fn preview(&self, room: RoomId, view: &View) -> Result<(AnnotatedMessages, Vec<UserId>), Error> {
         if let Some(cached) = self.inbox.previews.get(&room).filter(|cached| cached.head == view.head) {
             let mut last_message = cached.last_message.clone();
@@ -56,7 +58,7 @@ impl Reader {
             }
             return Ok((last_message, cached.members.clone()));
         }
-        let last_message = self.annotated_messages(room, view, PageStart::NEWEST, 1).await?;
+        let last_message = self.last_readable(room, view).await?;
         let mut members: Vec<UserId> = match view.pair {
             Some((first, second)) => vec![first.min(second), first.max(second)],
             None => self.members(room, None, PARTICIPANTS_MAX).await?.into_iter().map(|(user, _)| user).collect(),
@@ -65,6 +67,22 @@ impl Reader {
         let preview = Preview { head: view.head, last_message: last_message.clone(), members: members.clone() };
         self.inbox.previews.insert(room, Arc::new(preview));
         Ok((last_message, members))
+    }
+
+    /// The newest message that has more than custom data, if it is among the newest 200.
+    async fn last_readable(&self, room: RoomId, view: &View) -> Result<AnnotatedMessages, Error> {
+        let is_readable = |event: &Event| !matches!(&event.body, EventBody::Message(message) if message.is_custom_only());
+        for limit in PREVIEW_SEARCHES {
+            let mut page = self.annotated_messages(room, view, PageStart::NEWEST, limit).await?;
+            if let Some(last) = page.messages.iter().rfind(|event| is_readable(event)).cloned() {
+                page.annotations.retain(|annotation| annotation.body.target() == Some(last.seq));
+                return Ok(AnnotatedMessages { messages: vec![last], ..page });
+            }
+            if page.before.is_none() || page.messages.is_empty() {
+                break;
+            }
+        }
+        Ok(AnnotatedMessages { head: view.head, ..AnnotatedMessages::default() })
     }
 
     /// Returns `entry` with its mentions as of `view`, and the member's unread messages.

@@ -1,4 +1,4 @@
-//! Counts a member's unread messages at read time: those above the read marker, without own, deleted and imported ones.
+//! Counts a member's unread messages at read time: those above the read marker, without own, deleted, silent and imported ones.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,8 +9,8 @@ use store::Error;
 
 use super::Reader;
 
-/// How far a count looks back if imported messages follow unread ones. Clients keep this many `uncounted` seqs.
-const IMPORTED_EVENTS_MAX: u64 = 1_000;
+/// How far a count looks back in a room with imported or silent messages. Clients keep this many `uncounted` seqs.
+const EXTENDED_EVENTS_MAX: u64 = 1_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unread {
@@ -28,8 +28,8 @@ pub(crate) enum Counted {
 }
 
 impl Reader {
-    /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events, or more of an import. Older messages above the marker count, whoever
-    /// wrote them.
+    /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events, or more if it finds imported or silent messages. Older messages
+    /// above the marker count, whoever wrote them.
     pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState, counted: Counted) -> Result<Unread, Error> {
         if state.unread_from.is_none() && state.ordinal <= state.read_ordinal {
             return Ok(Unread::default());
@@ -42,8 +42,9 @@ impl Reader {
         let first = after.max(state.head.saturating_sub(limits::UNREAD_EVENTS_MAX));
         let skips_replies = counted == Counted::Timeline && state.kind != RoomKind::Direct;
         let mut events = self.events(state.room, first, state.head).await?;
-        if first > after && events.first().is_some_and(|event| event.origin().is_some()) {
-            events = self.events(state.room, after.max(state.head.saturating_sub(IMPORTED_EVENTS_MAX)), state.head).await?;
+        let starts_in_import = events.first().is_some_and(|event| event.origin().is_some());
+        if first > after && (starts_in_import || events.iter().any(|event| is_silent(event))) {
+            events = self.events(state.room, after.max(state.head.saturating_sub(EXTENDED_EVENTS_MAX)), state.head).await?;
         }
         let uncounted = uncounted(user, after, skips_replies, &events);
         let count = state.ordinal.saturating_sub(read_ordinal).saturating_sub(uncounted.len() as u64);
@@ -55,11 +56,15 @@ impl Reader {
 /// The messages above `after` that do not count. The first event only supplies an ordinal, which tells an erased message from an erased edit.
 fn uncounted(user: UserId, after: u64, skips_replies: bool, events: &[Arc<Event>]) -> Vec<u64> {
     let seqs = events.iter().zip(events.iter().skip(1)).filter_map(|(previous, event)| match event.body {
-        EventBody::Message(_) if event.user == user || event.origin().is_some() => Some(event.seq),
+        EventBody::Message(_) if event.user == user || event.origin().is_some() || is_silent(event) => Some(event.seq),
         EventBody::Message(ref message) if skips_replies && message.thread.is_some_and(|thread| !thread.broadcast) => Some(event.seq),
         EventBody::Erased if event.ordinal > previous.ordinal => Some(event.seq),
         EventBody::Delete { target, .. } if target > after => Some(target),
         _ => None,
     });
     Vec::from_iter(seqs.collect::<BTreeSet<u64>>())
+}
+
+fn is_silent(event: &Event) -> bool {
+    matches!(&event.body, EventBody::Message(message) if message.is_silent())
 }

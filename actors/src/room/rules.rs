@@ -304,7 +304,11 @@ impl Evaluation<'_> {
         if !encryption::is_call_record(self.user, &message) {
             encryption::check(self.state, message.encrypted.as_deref())?;
         }
+        if message.is_silent() && message.thread.is_some() {
+            return refuse(Refused::bad("field `silent`: not possible for a thread reply"));
+        }
         match message.origin {
+            _ if message.text.is_empty() && message.is_custom_only() => {}
             None => self.typed_text(&message.text)?,
             // An imported message may have consisted of a file.
             Some(_) if message.text.is_empty() => {}

@@ -168,7 +168,8 @@ impl Peers {
     pub(crate) fn should_deliver(&self, connection: ConnectionId, event: &ServerEvent) -> bool {
         let id = match event {
             ServerEvent::Ok(done) => done.id,
-            ServerEvent::Error(refusal) => refusal.id,
+            // The ID 0 refuses a signal, which is no request.
+            ServerEvent::Error(refusal) if refusal.id != 0 => refusal.id,
             _ => return true,
         };
         self.session_requests.lock().complete(connection, id)

@@ -24,6 +24,7 @@ mod rereads;
 mod rooms;
 mod seeds;
 mod sessions;
+mod signals;
 mod snapshots;
 mod unavailable;
 mod unkeyed;

@@ -80,6 +80,20 @@ async fn pages_list_each_room_once_by_recent_activity() {
 }
 
 #[tokio::test]
+async fn a_long_run_of_silent_messages_is_not_unread() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    append(&fixture, 1, room, post("hello")).await;
+    let silent = schema::event::Message { text: format!("<@{}>", user(2)), ..Default::default() }.with_silent(true);
+    for _ in 0..limits::UNREAD_EVENTS_MAX + 50 {
+        append(&fixture, 1, room, RoomCommand::post(silent.clone())).await;
+    }
+    let state = fixture.node.rooms(user(2)).await.unwrap().remove(0);
+    assert!(state.mentions.is_empty());
+    assert_eq!(unread(&fixture.node, user(2), state).await, Some(1));
+}
+
+#[tokio::test]
 async fn filters_select_rooms() {
     let fixture = TestNode::new().await;
     let mut groups = Vec::new();

@@ -35,7 +35,8 @@ impl Consumer for Questions {
     fn wants(&self, event: &Event) -> bool {
         let EventBody::Message(message) = &event.body else { return event.body.removed() == Some(UserId::ASSISTANT) };
         let is_from_user = message.origin.is_none() && ![UserId::ASSISTANT, UserId::SYSTEM].contains(&event.user);
-        is_from_user && (mentions_assistant(&message.text) || is_private_chat(event.room, event.user))
+        let is_spoken = !message.is_silent() && !message.is_custom_only();
+        is_from_user && is_spoken && (mentions_assistant(&message.text) || is_private_chat(event.room, event.user))
     }
 
     async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {

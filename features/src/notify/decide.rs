@@ -25,6 +25,7 @@ pub struct Subject {
     /// The text in lower case and without mentions.
     pub searchable: String,
     pub imported: bool,
+    pub silent: bool,
     pub mentioned: Vec<UserId>,
     pub mentions_channel: bool,
     pub mentions_here: bool,
@@ -117,7 +118,8 @@ fn check_visible(subject: &Subject, situation: &Situation) -> Result<(), Reason>
     refuse(situation.user == subject.author, Reason::OwnMessage)?;
     refuse(!situation.has_access, Reason::NoAccess)?;
     refuse(subject.text.is_none(), Reason::Deleted)?;
-    refuse(subject.imported, Reason::Imported)?;
+    // The reasons are a released enum, which cannot gain one for silent messages.
+    refuse(subject.imported || subject.silent, Reason::Imported)?;
     refuse(situation.blocks_author, Reason::Blocked)
 }
 

@@ -14,6 +14,8 @@ use crate::platform::{rows, text};
 use crate::tenants::Tenants;
 
 const PREVIEW_CHARS: usize = 300;
+/// Stands for a message that has only custom data.
+const WITHOUT_TEXT: &str = "Message";
 /// How long pushes may show a name that has changed.
 pub const NAME_LIFETIME: Duration = Duration::from_secs(60);
 
@@ -33,10 +35,11 @@ pub fn searchable(text: &str) -> String {
 impl Notifier {
     pub(super) async fn preview(&self, subject: &Subject) -> Result<Preview, store::Error> {
         let users = self.load_users(&self.named(subject).await?).await?;
-        Ok(Preview::new(subject, &users))
+        let preview = Preview::new(subject, &users);
+        Ok(if subject.text.as_deref() == Some("") { Preview { text: WITHOUT_TEXT.to_owned(), ..preview } } else { preview })
     }
 
-    /// Like `preview`, with cached names.
+    /// Like `preview`, with cached names. A message without text gets none, because the device has a translated fallback.
     pub(super) async fn push_preview(&self, subject: &Subject) -> Result<Preview, store::Error> {
         let ids = self.named(subject).await?;
         let cached: Option<Vec<_>> = ids.iter().map(|id| self.names.get(id)).collect();

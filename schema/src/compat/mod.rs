@@ -5,3 +5,4 @@ pub mod aliases;
 pub mod authorize;
 mod levels;
 mod reason;
+mod silent;

@@ -74,7 +74,10 @@ fn block() -> Block {
 
 #[test]
 fn events_match_the_golden_files() {
-    let samples = bodies();
+    let mut samples = bodies();
+    // Not among `bodies`, from which the golden block and fold are built.
+    let custom = schema::wire::from_json(br#"{"loot":7}"#).ok();
+    samples.push(("message_silent", EventBody::Message(Message { custom, ..Message::default() }.with_silent(true))));
     for (name, body) in &samples {
         files::check("event", name, &event(7, 4, body.clone()));
     }

@@ -59,7 +59,7 @@ pub struct Limits {
     pub read_window_us: u32,
     /// Requests in flight per connection. At the limit, reading pauses (TCP backpressure).
     pub requests_in_flight_max: u8,
-    /// Ordered requests and ephemeral events per user. Beyond it: `rate_limited` with a delay.
+    /// Ordered requests, and ephemeral events other than signals, per user. Beyond it: `rate_limited` with a delay.
     ///
     /// Events without a request id are dropped, with at most one `error` per second per connection.
     pub user_events_per_minute: u32,

@@ -89,8 +89,8 @@ impl Users {
     pub fn admit(&self, user: UserId, connection: Option<ConnectionId>, now_ms: u64) -> Result<(), u32> {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
-        if let Some(open) = entry.connections.as_mut_slice().iter_mut().find(|open| Some(open.connection) == connection) {
-            open.last_event_s = (now_ms / 1000) as u32;
+        if let Some(connection) = connection {
+            entry.mark_active(connection, now_ms);
         }
         // Above 60,000 a minute there is no limit. Callers read the clock separately, so `now_ms` can step back.
         if self.interval_ms > 0 {
@@ -98,6 +98,13 @@ impl Users {
         }
         shard.sweep(now_ms);
         Ok(())
+    }
+
+    /// Marks `connection` as active, for an event that another limiter admits.
+    pub(crate) fn mark_active(&self, user: UserId, connection: ConnectionId, now_ms: u64) {
+        if let Some(entry) = self.shard(user).lock().users.get_mut(&user) {
+            entry.mark_active(connection, now_ms);
+        }
     }
 
     /// Takes `tokens` whatever the limit, but leaves the user at most `overdraft_max_ms` beyond it.
@@ -170,6 +177,11 @@ impl Connections {
 }
 
 impl User {
+    fn mark_active(&mut self, connection: ConnectionId, now_ms: u64) {
+        if let Some(open) = self.connections.as_mut_slice().iter_mut().find(|open| open.connection == connection) {
+            open.last_event_s = (now_ms / 1000) as u32;
+        }
+    }
     fn is_expired(&self, now_ms: u64) -> bool {
         self.connections.is_empty() && self.limiter.idle_at() <= now_ms
     }

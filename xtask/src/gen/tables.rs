@@ -21,7 +21,7 @@ limits_table! {
     USERNAME_BYTES_MAX: "A username.";
     PASSWORD_BYTES_MIN: "A password has at least this many bytes.";
     PASSWORD_BYTES_MAX: "A password has at most this many bytes.";
-    SIGNAL_BYTES_MAX: "A signal's kind and data combined; larger signals are dropped.";
+    SIGNAL_BYTES_MAX: "A signal's kind and data combined; larger signals are refused.";
     CREATE_MEMBERS_MAX: "Initial members of a new room.";
     REQUESTS_IN_FLIGHT_MAX: "In-flight requests per connection; at the limit the server stops reading.";
     WATCH_MAX: "Users in one `watch`.";

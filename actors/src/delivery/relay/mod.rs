@@ -26,6 +26,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::delivery::Delivery;
+use crate::delivery::signal_queues::SignalQueues;
 use crate::delivery::stored_receipts::UnsavedReceipt;
 use crate::delivery::write_buffer::WriteBuffer;
 use crate::routing::MessageBatches;
@@ -52,6 +53,7 @@ pub struct Relay {
     pub(super) unsaved_receipts: Arc<WriteBuffer<UnsavedReceipt>>,
     /// Each receipt holds a clone while it is checked.
     pub(super) receipt_checks: Arc<()>,
+    pub(super) signals: SignalQueues,
     /// Ends the sleep of `run`, which does not tick while the relay is empty.
     changed: Notify,
 }

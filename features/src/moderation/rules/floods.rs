@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hasher};
 
+use schema::content::Custom;
 use schema::rest::{ModerationRule, RuleKind};
 use schema::{Cmid, Event, EventBody, RoomId, UserId, mention};
 
@@ -21,6 +22,8 @@ pub struct Post<'a> {
     pub cmid: Cmid,
     pub text: &'a str,
     attachments: &'a [schema::content::Attachment],
+    /// Set for a message without text, which only its data tells from another.
+    custom: Option<&'a Custom>,
     at: u64,
 }
 
@@ -31,11 +34,15 @@ impl<'a> Post<'a> {
             EventBody::Edit { target, text } => (*target, text, &[][..]),
             _ => return None,
         };
-        Some(Self { room: event.room, seq, user: event.user, cmid: event.cmid, text, attachments, at })
+        let custom = match &event.body {
+            EventBody::Message(message) if message.is_custom_only() => message.custom.as_ref(),
+            _ => None,
+        };
+        Some(Self { room: event.room, seq, user: event.user, cmid: event.cmid, text, attachments, custom, at })
     }
 
     pub fn other(room: RoomId, user: UserId, cmid: Cmid, text: &'a str) -> Self {
-        Self { room, user, cmid, text, seq: 0, attachments: &[], at: 0 }
+        Self { room, user, cmid, text, seq: 0, attachments: &[], custom: None, at: 0 }
     }
 
     pub fn sample(&self) -> Sample {
@@ -43,6 +50,9 @@ impl<'a> Post<'a> {
         hasher.write(normalize(self.text).as_bytes());
         // Pasted screenshots all have the same name.
         self.attachments.iter().for_each(|attachment| hasher.write_u64(attachment.size));
+        if let Some(custom) = self.custom {
+            hasher.write(&schema::wire::to_msgpack(custom));
+        }
         let mentions = mention::mentions(self.text, MENTIONS_COUNTED).len() + usize::from(mention::mentions_all(self.text));
         Sample { message: (self.room, self.seq), cmid: self.cmid, at: self.at, digest: hasher.finish(), mentions }
     }

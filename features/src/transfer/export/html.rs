@@ -51,10 +51,18 @@ fn article(message: &Message, authors: &Authors) -> String {
         escape(display(authors, &message.author)),
         parent.unwrap_or_default(),
         if message.pinned { " · pinned" } else { "" },
-        text::html(&text::parse(&message.text, message.unconverted), &|user| display(authors, user).to_owned()),
+        content(message, authors),
         message.files.iter().map(file).collect::<String>(),
         escape(&reactions.join(", ")),
     )
+}
+
+/// The text, or the custom data of a message without text.
+fn content(message: &Message, authors: &Authors) -> String {
+    match message.custom.as_ref().filter(|_| message.text.is_empty()) {
+        Some(custom) => format!("<code>{}</code>", escape(&serde_json::json!(custom).to_string())),
+        None => text::html(&text::parse(&message.text, message.unconverted), &|user| display(authors, user).to_owned()),
+    }
 }
 
 fn file(file: &File) -> String {

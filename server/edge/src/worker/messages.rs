@@ -79,6 +79,10 @@ impl IoWorker {
         let admitted = match user {
             None => self.admit_anonymous(index, &event).and_then(|()| self.admit_unrated(index, None, &event)),
             Some(_) if !policy.is_rated => self.admit_unrated(index, user, &event),
+            Some(user) if matches!(event, ClientEvent::Signal(_)) => {
+                self.shared.users.mark_active(user, connection, self.now_ms);
+                self.shared.signals.admit(user, None, self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms)))
+            }
             Some(user) => self.shared.users.admit(user, Some(connection), self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms))),
         };
         if let Err((code, retry_after_ms)) = admitted {

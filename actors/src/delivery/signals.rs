@@ -1,0 +1,65 @@
+//! Checks and broadcasts members' signals and typing notices on the room's owner, in the order in which each user sent them.
+
+use std::sync::Arc;
+
+use schema::authz::Action;
+use schema::server::Signal;
+use schema::{ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
+
+use super::service::{Delivery, run_or_spawn};
+use super::signal_queues::{Ephemeral, Turn};
+use crate::error::Refused;
+
+/// One error for every cause, so that it does not reveal whether the room exists.
+const FORBIDDEN: Refused =
+    Refused { code: ErrorCode::Forbidden, why: "signal dropped: you are not a member of this room, or restricted in it" };
+const QUEUE_FULL: Refused = Refused { code: ErrorCode::Busy, why: "signal dropped: too many of your signals wait for a permission check" };
+
+impl Delivery {
+    pub(crate) fn typing(self: &Arc<Self>, room: RoomId, user: UserId, on: bool) {
+        self.handle_in_order(room, user, Ephemeral::Typing { on });
+    }
+
+    pub(crate) fn signal(self: &Arc<Self>, signal: Signal, from: ConnectionId) {
+        self.handle_in_order(signal.room, signal.user, Ephemeral::Signal { signal, from });
+    }
+
+    /// A signal has no request ID, so the error has the ID 0.
+    pub(crate) fn refuse_signal(&self, from: ConnectionId, why: Refused) {
+        self.subscribers.send(from, ServerEvent::Error(why.refusal(0)));
+    }
+
+    fn handle_in_order(self: &Arc<Self>, room: RoomId, user: UserId, ephemeral: Ephemeral) {
+        let mut next = match self.relay.signals.push(room, user, ephemeral) {
+            Turn::Now(first) => Some(first),
+            Turn::QueueFull(Ephemeral::Signal { from, .. }) => return self.refuse_signal(from, QUEUE_FULL),
+            Turn::QueueFull(Ephemeral::Typing { .. }) | Turn::Queued => return,
+        };
+        let ctx = self.clone();
+        run_or_spawn(async move {
+            while let Some(ephemeral) = next {
+                ctx.handle_ephemeral(room, user, ephemeral).await;
+                next = ctx.relay.signals.next(room, user);
+            }
+        });
+    }
+
+    async fn handle_ephemeral(&self, room: RoomId, user: UserId, ephemeral: Ephemeral) {
+        // Only a room with subscribers has a view.
+        let is_allowed = match self.subscribers.view(room) {
+            Some(view) => self.reader.may_signal(user, room, &view, self.presence.lists_room(user, room)).await,
+            None => false,
+        };
+        match ephemeral {
+            Ephemeral::Typing { on } if is_allowed => self.relay.typing(room, user, on, self.router.elapsed_ms()),
+            Ephemeral::Typing { .. } => {}
+            Ephemeral::Signal { signal, from } => {
+                // The full check tells a denial from a failed read, and from a room in which nobody listens.
+                if !is_allowed && let Err(error) = Box::pin(self.reader.permit(user, room, Action::Signal)).await {
+                    return self.refuse_signal(from, if error.code.is_temporary() { error.code.into() } else { FORBIDDEN });
+                }
+                self.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from));
+            }
+        }
+    }
+}
