@@ -202,6 +202,12 @@ impl RoomId {
     }
 }
 
+/// Whether the ID has the form of a canary's user or room: timestamp 0. No account has it, but a client can choose it for a room.
+#[doc(hidden)]
+pub fn is_canary_id(id: Uuid) -> bool {
+    id.as_bytes()[..6] == [0; 6]
+}
+
 /// A slot number, below the cluster's slot count (256 by default).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]

@@ -11,7 +11,7 @@ use schema::{DocumentId, ErrorCode, FileId, UserId};
 use tokio::time::Instant;
 
 use super::{storage, versions};
-use crate::platform::storage_quota::{self, ITEMS_MAX};
+use crate::platform::storage_quota::{self, ITEMS_MAX, Total};
 use crate::{Error, Host};
 
 /// A user who had space is checked again after this long, or after the document next charges them.
@@ -37,9 +37,8 @@ impl Usage {
 
     /// Errors: `QuotaExceeded`, unless the user has space for `bytes` more.
     pub async fn require_space(&self, user: UserId, bytes: usize) -> Result<(), Error> {
-        let items = storage_quota::items(&self.host, user).await?;
-        let used = storage_quota::total(&items);
-        let reason = if items.len() >= ITEMS_MAX {
+        let Total { items, bytes: used } = storage_quota::total(&self.host, user).await?;
+        let reason = if items >= ITEMS_MAX {
             format!("you have reached the limit of {ITEMS_MAX} files, documents and versions")
         } else if self.user_bytes_max > 0 && used + bytes as u64 > self.user_bytes_max {
             format!("you use {used} of {} bytes", self.user_bytes_max)

@@ -5,11 +5,11 @@ use schema::{ErrorCode, FileId, UserId};
 
 use super::Files;
 use crate::Error;
-use crate::platform::storage_quota::{self, ITEMS_MAX, Item, total};
+use crate::platform::storage_quota::{self, ITEMS_MAX, Item};
 
 impl Files {
     pub async fn usage(&self, user: UserId) -> Result<StorageUsage, Error> {
-        let used_bytes = total(&self.owned(user).await?);
+        let used_bytes = storage_quota::total(&self.0.host, user).await?.bytes;
         Ok(StorageUsage { used_bytes, quota_bytes: self.0.settings.user_bytes_max, file_bytes_max: self.file_bytes_max() })
     }
 
@@ -20,14 +20,14 @@ impl Files {
 
     /// Adds the file first and checks afterwards, so that concurrent uploads see each other. `None` exempts it from the quota.
     pub(super) async fn reserve(&self, user: UserId, id: FileId, bytes: Option<u64>) -> Result<(), Error> {
-        storage_quota::set(&self.0.host, user, id, Some(bytes.unwrap_or(0))).await?;
+        storage_quota::add_file(&self.0.host, user, id, bytes.unwrap_or(0)).await?;
         let Some(bytes) = bytes else { return Ok(()) };
-        let files = self.owned(user).await?;
+        let used = storage_quota::total(&self.0.host, user).await?;
         let quota = self.0.settings.user_bytes_max;
-        let reason = if files.len() > ITEMS_MAX {
+        let reason = if used.items > ITEMS_MAX {
             format!("you have reached the limit of {ITEMS_MAX} files, documents and versions")
-        } else if quota > 0 && total(&files) > quota {
-            format!("you use {} of {quota} bytes and the file needs {bytes}", total(&files).saturating_sub(bytes))
+        } else if quota > 0 && used.bytes > quota {
+            format!("you use {} of {quota} bytes and the file needs {bytes}", used.bytes.saturating_sub(bytes))
         } else {
             return Ok(());
         };
@@ -36,6 +36,6 @@ impl Files {
     }
 
     pub(super) async fn release(&self, user: UserId, id: FileId) -> Result<(), Error> {
-        Ok(storage_quota::set(&self.0.host, user, id, None).await?)
+        Ok(storage_quota::remove_file(&self.0.host, user, id).await?)
     }
 }

@@ -137,6 +137,13 @@ impl Retention {
         self.host.send_to_slot_owner(self.host.slot_of(room), wake::POLICY_CHANGES, &room.0.to_string());
     }
 
+    /// How long the room keeps a message that is appended now.
+    pub(crate) async fn lifetime_ms(&self, room: RoomId) -> Result<Option<u64>, store::Error> {
+        let (row, _) = self.load(room).await?;
+        let seconds = self.max_age(&row).await?.into_iter().chain(plan::current_timer(&row)).min();
+        Ok(seconds.map(|seconds| u64::from(seconds) * 1_000))
+    }
+
     /// The maximum age that applies to the row's room, in seconds.
     async fn max_age(&self, row: &RetentionRow) -> Result<Option<u32>, store::Error> {
         if self.host.is_deleted(row.room).await? {

@@ -84,7 +84,8 @@ impl AppData {
         self.update_room(room, change).await
     }
 
-    pub(crate) async fn external_id(&self, room: RoomId) -> Result<Option<String>, Error> {
+    #[doc(hidden)]
+    pub async fn external_id(&self, room: RoomId) -> Result<Option<String>, Error> {
         if room.0.get_version() != Some(EXTERNAL_VERSION) {
             return Ok(None);
         }

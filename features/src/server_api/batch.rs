@@ -48,6 +48,10 @@ struct Pending {
 }
 
 impl Pending {
+    fn leaves_gap(&self) -> bool {
+        matches!(&self.outcome, Some(Err(error)) if leaves_gap(error.code))
+    }
+
     fn temporary_error(&self) -> Option<ErrorCode> {
         Some(self.outcome.as_ref()?.as_ref().err()?.code).filter(|code| code.is_temporary())
     }
@@ -64,11 +68,18 @@ pub fn deadline() -> Instant {
 }
 
 pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
-    run_until(host, items, deadline()).await
+    run_until(host, items, false, deadline()).await
 }
 
+/// Whether an item that got this error is missing from its room. After `id_conflict`, another with its key is in its place.
 #[doc(hidden)]
-pub async fn run_until(host: &Host, items: Vec<Item>, deadline: Instant) -> BatchResults {
+pub fn leaves_gap(code: ErrorCode) -> bool {
+    code != ErrorCode::IdConflict
+}
+
+/// With `ordered`, a room stops at the first command that it refuses.
+#[doc(hidden)]
+pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: Instant) -> BatchResults {
     let mut results = vec![BatchResult { seq: None, error: None }; items.len()];
     let mut rooms: HashMap<RoomId, Vec<Pending>> = HashMap::new();
     for (index, item) in items.into_iter().enumerate() {
@@ -84,7 +95,7 @@ pub async fn run_until(host: &Host, items: Vec<Item>, deadline: Instant) -> Batc
     let mut running = FuturesUnordered::new();
     for (room, mut queue) in rooms {
         running.push(async move {
-            let stopped = run_room(host, room, &mut queue, deadline).await.err();
+            let stopped = run_room(host, room, &mut queue, ordered, deadline).await.err();
             (queue, stopped.unwrap_or_else(|| ErrorCode::Unavailable.into()))
         });
     }
@@ -101,7 +112,7 @@ pub async fn run_until(host: &Host, items: Vec<Item>, deadline: Instant) -> Batc
 }
 
 /// An error applies to every command that is left without an outcome.
-async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], deadline: Instant) -> Result<(), Error> {
+async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], ordered: bool, deadline: Instant) -> Result<(), Error> {
     let mut head = host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
     let mut next = 0;
     let mut window = WINDOW_MAX;
@@ -113,6 +124,9 @@ async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], deadline: In
         let chain = &mut queue[next..end];
         head = submit_chain(host, room, chain, head).await;
         let finished = chain.iter().take_while(|pending| pending.temporary_error().is_none()).count();
+        if ordered && chain[..finished].iter().any(Pending::leaves_gap) {
+            return Err(ErrorCode::OutOfOrder.into());
+        }
         match chain.get(finished).and_then(Pending::temporary_error) {
             None | Some(ErrorCode::OutOfOrder) => {}
             Some(ErrorCode::Busy | ErrorCode::Unavailable) => sleep(BUSY_DELAY).await,

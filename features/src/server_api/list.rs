@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
+use schema::id::is_canary_id;
 use schema::rest::{FullServerRoomList, ServerRoomList};
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use uuid::Uuid;
@@ -37,7 +38,7 @@ impl RoomFilter {
 }
 
 impl ServerRooms {
-    /// Examines up to `limit` rooms, and leaves out deleted ones. Errors: `bad_request` for an invalid cursor.
+    /// Examines up to `limit` rooms, and leaves out deleted ones and the canaries'. Errors: `bad_request` for an invalid cursor.
     pub async fn list(&self, tenants: &Tenants, filter: &RoomFilter, cursor: Option<&str>, limit: usize) -> Result<ServerRoomList, Error> {
         let FullServerRoomList { rooms, cursor } = self.list_full(tenants, filter, cursor, limit).await?;
         Ok(ServerRoomList { rooms: rooms.into_iter().map(|full| full.room).collect(), cursor })
@@ -64,6 +65,11 @@ impl ServerRooms {
             }
         }
         Ok(FullServerRoomList { rooms, cursor })
+    }
+
+    /// The id alone would let a client hide its room from the list.
+    async fn is_canary(&self, room: RoomId) -> Result<bool, Error> {
+        Ok(is_canary_id(room.0) && matches!(self.host.members_unchecked(room, None, 2).await?[..], [(user, _)] if is_canary_id(user.0)))
     }
 
     async fn candidates(
@@ -93,8 +99,13 @@ impl ServerRooms {
             }
             (None, None, None) => {
                 let page = room_list::page(&self.host, cursor, limit).await?;
-                let matching = page.rooms.into_iter().filter(|room| filter.matches(room.row.kind, &room.settings));
-                return Ok((matching.map(|room| room.row.room).collect(), page.next));
+                let mut matching = Vec::new();
+                for room in page.rooms {
+                    if filter.matches(room.row.kind, &room.settings) && !self.is_canary(room.row.room).await? {
+                        matching.push(room.row.room);
+                    }
+                }
+                return Ok((matching, page.next));
             }
         };
         let after = parse(cursor)?;

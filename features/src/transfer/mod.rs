@@ -99,12 +99,12 @@ impl Transfers {
     }
 
     /// Appends the messages to their rooms, each room's in order, and returns one result for each. It continues if the future is dropped,
-    /// so that what was stored is also marked as read.
+    /// so that what was stored is also marked as read. With `ordered`, a room stops at its first refused message.
     #[doc(hidden)]
-    pub async fn append(&self, messages: Vec<ImportedMessage>, deadline: Instant) -> Result<Vec<BatchResult>, Error> {
+    pub async fn append(&self, messages: Vec<ImportedMessage>, ordered: bool, deadline: Instant) -> Result<Vec<BatchResult>, Error> {
         let context = self.context.clone();
         let open_targets = self.open_targets.clone();
-        let task = crate::task::spawn(async move { import::batch::append(&context, &open_targets, messages, deadline).await });
+        let task = crate::task::spawn(async move { import::batch::append(&context, &open_targets, messages, ordered, deadline).await });
         task.await.map_err(|_| ErrorCode::Unavailable.into())
     }
 

@@ -30,6 +30,7 @@ mod scheduled;
 mod search;
 mod server_api;
 mod server_lists;
+mod storage_quota;
 mod streams;
 mod tenant_scope;
 mod threads;

@@ -3,10 +3,15 @@
 use std::sync::Arc;
 
 use features::room_list::page;
-use schema::ErrorCode;
+use features::server_api::{AppData, RoomFilter, ServerRooms};
+use features::tenants::Tenants;
+use schema::client::RoomCommand;
+use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use store::SimStore;
+use uuid::Builder;
 
 use crate::fixture::{self, Cluster};
+use crate::moderation::{submit, user};
 
 #[test]
 fn pages_of_any_size_list_every_room_once() {
@@ -31,4 +36,21 @@ fn pages_of_any_size_list_every_room_once() {
     for cursor in ["", "x", "000é0", "0000nonsense", &format!("ffff{}", rooms[0])] {
         assert_eq!(read(Some(cursor), 5).unwrap_err().code, ErrorCode::BadRequest, "{cursor}");
     }
+}
+
+#[test]
+fn a_backend_does_not_see_a_canary_room_but_sees_a_users_room_with_such_an_id() {
+    let store = Arc::new(SimStore::default());
+    let cluster = Cluster::start(1, || fixture::store(store.clone()));
+    let host = &cluster.nodes[0].host;
+    let runtime = &cluster.nodes[0].runtime;
+    let id = |number: u8| Builder::from_unix_timestamp_millis(0, &[number; 10]).into_uuid();
+    for (owner, room) in [(UserId(id(1)), RoomId(id(2))), (runtime.block_on(user(host)), RoomId(id(3)))] {
+        let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() };
+        runtime.block_on(submit(host, owner, room, create)).unwrap();
+    }
+    cluster.project();
+    let rooms = ServerRooms::new(host.clone(), AppData::new(host.clone()));
+    let listed = runtime.block_on(rooms.list(&Tenants::new(host.clone()), &RoomFilter::default(), None, 10)).unwrap();
+    assert_eq!(listed.rooms.iter().map(|room| room.id).collect::<Vec<_>>(), [RoomId(id(3))]);
 }

@@ -105,6 +105,69 @@ impl Record for OwnedFiles {
     }
 }
 
+/// The row of [`OwnedFiles`], with the totals of the shard's pages. Pages exist from feature level 4.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OwnedShard {
+    pub user: UserId,
+    pub shard: u8,
+    pub files: Vec<(FileId, u64)>,
+    /// Copies, ordered by page. Each change of a page refreshes its own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pages: Vec<PageTotal>,
+}
+
+impl OwnedShard {
+    /// The empty shard that `file` belongs in.
+    pub fn of(user: UserId, file: FileId) -> Self {
+        Self { user, shard: OwnedFiles::shard_for(user, file).shard, files: Vec::new(), pages: Vec::new() }
+    }
+}
+
+impl Record for OwnedShard {
+    const TABLE: Table = Table::OwnedFiles;
+    codec!();
+    fn key(&self) -> Key {
+        OwnedFiles { user: self.user, shard: self.shard, files: Vec::new() }.key()
+    }
+}
+
+/// A page's number and revision, the number of its files, and their bytes.
+#[doc(hidden)]
+pub type PageTotal = (u8, u64, usize, u64);
+
+/// Files that did not fit in their shard's own row.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OwnedPage {
+    pub user: UserId,
+    pub page: u8,
+    /// Counts the changes, so that no two states of the page have the same total.
+    pub revision: u64,
+    pub files: Vec<(FileId, u64)>,
+}
+
+impl OwnedPage {
+    /// The empty page that `file` belongs in. All files of a page have the same shard.
+    pub fn of(user: UserId, file: FileId) -> Self {
+        Self { user, page: file.as_bytes()[15], revision: 0, files: Vec::new() }
+    }
+    pub fn partition(user: UserId) -> Key {
+        Key::new(Table::OwnedFiles, &[b"pages", user.as_bytes()], &[])
+    }
+    pub fn total(&self) -> PageTotal {
+        (self.page, self.revision, self.files.len(), self.files.iter().map(|(_, bytes)| *bytes).sum())
+    }
+}
+
+impl Record for OwnedPage {
+    const TABLE: Table = Table::OwnedFiles;
+    codec!();
+    fn key(&self) -> Key {
+        Key::new(Table::OwnedFiles, &[b"pages", self.user.as_bytes()], &[&[self.page]])
+    }
+}
+
 /// The files of one message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MessageFiles {

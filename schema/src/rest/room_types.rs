@@ -59,6 +59,9 @@ response_bodies! {
     RoomDetails {
         #[serde(flatten)]
         state: RoomState,
+        /// The room's id in the application's own system.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        external_id: Option<String>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         room_type: Option<String>,
         /// What the user's role and the room's type allow. Archiving, sanctions, blocks and posting limits can refuse more.

@@ -5,7 +5,7 @@ use crate::ErrorCode::*;
 use crate::rest::*;
 
 pub const TAGS: &[(&str, &str)] = &[
-    ("server", "The server API, for your backend. Send an API key as the bearer token."),
+    ("server", "The server API, for your backend. Send an API key as the bearer token. `ext:` and an external id can replace an id."),
     ("webhooks", "Outgoing webhooks. These routes require an administrator, or an API key with the `webhooks` scope."),
     ("bots", "Bots, incoming webhooks and slash commands. Managing them requires an administrator, or an API key with the `bots` scope."),
 ];
@@ -133,7 +133,7 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/rooms/{room}/messages" => integration::messages::post_system,
             operation("postSystemMessage", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post a system message")
-            .ordered().request::<SystemMessage>()
+            .ordered().request::<FullSystemMessage>()
             .description("Requires an API key with the `messages` scope. The author is the system user, who needs no membership.");
         patch "/v1/server/rooms/{room}/messages/{seq}" => integration::messages::edit,
             operation("serverEdit", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Edit any message's text or custom data")
@@ -145,13 +145,13 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/messages" => integration::messages::post,
             operation("serverPost", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post as a user or bot")
-            .ordered().request::<ServerMessage>()
+            .ordered().request::<FullServerMessage>()
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/messages/batch" => integration::message_batch::post,
             operation("postBatch", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post up to 1,000 messages")
             .headers(&["Idempotency-Key"]).request::<FullMessageBatch>().response::<BatchResults>().errors(&[Forbidden, NotFound])
-            .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Each \
-                message succeeds or fails on its own. The audit log records a batch that imports messages with `origin`.");
+            .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Without \
+                `ordered`, each succeeds or fails on its own. The audit log records a batch that imports messages with `origin`.");
         post "/v1/server/rooms/{room}/users/{user}/files" => integration::files::upload,
             operation("serverUploadFile", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Upload a file for a message of a batch")
             .query(&[required("name", "string", "The file name.")])

@@ -166,7 +166,8 @@ macro_rules! with_routes {
                 Concurrent requests get the same group.");
         get "/v1/rooms/{room}" => rooms::show,
             operation("room", "rooms", Rate::Read, Access::Delegated(Action::Read), "Get a room and your state in it")
-            .response::<RoomDetails>().errors(&[NotFound]);
+            .response::<RoomDetails>().errors(&[NotFound])
+            .description("A member can also name the room by `ext:` and its percent-encoded external id.");
         patch "/v1/rooms/{room}" => rooms::change,
             operation("changeRoom", "rooms", Rate::Event, Access::Delegated(Action::ChangeSettings), "Update a room's settings")
             .ordered().request::<RoomSettings>().merge_patch().errors(&[NameTaken])

@@ -67,10 +67,10 @@ fn an_ignored_field_is_not_converted() {
 
 #[test]
 fn an_error_names_its_field_in_both_formats() {
-    for pair in [json!([1]), json!([1, 2, 3]), json!([1, 256]), json!(null)] {
+    for (pair, index) in [(json!([1]), ""), (json!([1, 2, 3]), ""), (json!([1, 256]), "[1]"), (json!(null), "")] {
         for format in [Format::Json, Format::MessagePack] {
             let error = format.decode::<Shape>(&format.encode(&json!({ "Struct": { "inner": { "pair": pair } } }))).unwrap_err();
-            assert!(error.0.starts_with("field `inner.pair`: "), "{error}");
+            assert!(error.0.starts_with(&format!("field `inner.pair{index}`: ")), "{error}");
         }
     }
 }
@@ -78,7 +78,7 @@ fn an_error_names_its_field_in_both_formats() {
 #[test]
 fn a_json_error_has_its_position() {
     for (json, expected) in [
-        ("{\n \"pair\": [1, true]}", "field `pair`: invalid type: boolean `true`, expected u8 at line 2 column 17"),
+        ("{\n \"pair\": [1, true]}", "field `pair[1]`: invalid type: boolean `true`, expected u8 at line 2 column 17"),
         ("{\n \"pair\": [1 2]}", "field `pair`: expected `,` or `]` at line 2 column 13"),
         (r#"{"pair":[1,2],}"#, "trailing comma at line 1 column 15"),
         (r#"{"other":1,"pair":01}"#, "field `pair`: invalid number at line 1 column 20"),

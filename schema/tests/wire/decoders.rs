@@ -236,7 +236,7 @@ fn nested_error_names_the_full_field_path() {
     let settings = json!({ "settings": { "id": 1, "room": ROOM, "cmid": ROOM, "settings": { "name": 7 } } });
     assert!(rejection(settings).starts_with("field `settings.name`: invalid type"));
     assert!(
-        rejection(json!({ "hello": { "device": ROOM, "resume": [{ "room": ROOM, "seq": "x" }] } })).starts_with("field `resume.seq`: ")
+        rejection(json!({ "hello": { "device": ROOM, "resume": [{ "room": ROOM, "seq": "x" }] } })).starts_with("field `resume[0].seq`: ")
     );
 }
 

@@ -7,13 +7,13 @@ use schema::rest::ApiScope;
 use schema::routes::{Access, Route};
 use schema::{ErrorCode, RoomId};
 
-use crate::integration::{ServerKey, api_key};
+use crate::integration::{ServerKey, api_key, external_fields};
 use crate::request::{Admin, Caller};
 use crate::{Http, Problem, tenants};
 
 /// Returns the request if it may reach the route's handler.
 pub async fn enforce(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
-    let (mut parts, body) = tenants::confine(http, route, request).await?.into_parts();
+    let (mut parts, mut body) = tenants::confine(http, route, request).await?.into_parts();
     match route.access() {
         Access::Public => {}
         Access::User | Access::Publish | Access::Delegated(_) => {
@@ -21,6 +21,9 @@ pub async fn enforce(http: &Http, route: &Route, request: Request) -> Result<Req
         }
         // Boxed, so that posts and other frequent requests do not carry its state.
         _ => Box::pin(authorize(http, route, &mut parts)).await?,
+    }
+    if api_key(&parts.headers).is_some() {
+        body = Box::pin(external_fields::resolve(http, route, &mut parts, body)).await?;
     }
     Ok(Request::from_parts(parts, body))
 }

@@ -1,12 +1,14 @@
 //! Tells a client what its user may do in a room, from the same rules that enforce it.
 
+use std::sync::Arc;
+
 use features::moderation::Moderation;
 use schema::authz::{self, Context, Facts, Right, Workspace};
 use schema::rest::RoomDetails;
 use schema::server::RoomState;
 use schema::{Role, RoomId, RoomKind, RoomSettings, UserId};
 
-use crate::{Http, Problem};
+use crate::{Http, Problem, ServerApi};
 
 pub async fn details(http: &Http, user: UserId, state: RoomState) -> Result<RoomDetails, Problem> {
     let found = match http.enabled::<Moderation>() {
@@ -17,7 +19,11 @@ pub async fn details(http: &Http, user: UserId, state: RoomState) -> Result<Room
     let room = context(http, user, state.kind, &state.settings, Some(state.role)).await?;
     let has_peer = state.peer.and_then(|other| authz::peer(user, other)).is_some();
     let rights = denials.unwrap_or_default().rights(&Facts { has_peer, ..Facts::of(room) });
-    Ok(RoomDetails { state, room_type, rights })
+    let external_id = match http.enabled::<Arc<ServerApi>>() {
+        Some(api) => api.data.external_id(state.room).await?,
+        None => None,
+    };
+    Ok(RoomDetails { state, external_id, room_type, rights })
 }
 
 /// What the room's type denies a member or a viewer.

@@ -38,7 +38,8 @@ pub async fn open_group(
     Ok(Json(groups.open(who.user, body.members).await?))
 }
 
-pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomDetails>, Problem> {
+pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(name): Params<String>) -> Result<Json<RoomDetails>, Problem> {
+    let room = super::integration::room_of_user(&http, who.user, &name).await?;
     let mut state = http.0.node.room(who.user, room).await?;
     http.0.node.set_unread(who.user, std::slice::from_mut(&mut state)).await;
     Ok(Json(super::rights::details(&http, who.user, state).await?))

@@ -31,7 +31,7 @@ fn limits() -> Vec<(&'static str, Value)> {
         ("ChangeProfile.status_text", json!({ "maxLength": 140 })),
         ("RoomSettings.topic UpdateRoom.topic", json!({ "minLength": 0, "maxLength": TOPIC_CHARS_MAX })),
         ("PostMessage.text EditMessage.text ServerMessage.text BatchMessage.text SystemMessage.text", bytes(0, TEXT_BYTES_MAX)),
-        ("EditMessage.text SystemMessage.text", json!({ "minLength": 1 })),
+        ("EditMessage.text", json!({ "minLength": 1 })),
         ("BatchMessage.room BatchMessage.user", json!({ "pattern": ID_OR_EXTERNAL_PATTERN })),
         ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
         ("OpenGroup.members", json!({ "minItems": 2, "maxItems": CREATE_MEMBERS_MAX })),

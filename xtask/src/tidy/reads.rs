@@ -28,6 +28,7 @@ const ALLOWED: &[&str] = &[
     "features/src/sharing.rs",
     // Moderators, viewers, exports and API keys have rights that do not come from membership.
     "features/src/moderation/",
+    "features/src/server_api/list.rs",
     "features/src/transfer/",
     "features/src/viewers/attachments.rs",
     "server/http/src/integration/rooms.rs",

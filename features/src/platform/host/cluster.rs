@@ -2,6 +2,7 @@
 
 use std::sync::Weak;
 
+use schema::level::Capability;
 use schema::{RoomId, SlotId};
 use tokio::sync::futures::Notified;
 
@@ -11,6 +12,11 @@ impl Host {
     /// Whether the slot table assigns the room to this node.
     pub fn owns(&self, room: RoomId) -> bool {
         self.node.reader().owner(room).is_none()
+    }
+
+    /// Whether every node has the capability, so that its data may be stored.
+    pub(crate) fn supports(&self, capability: Capability) -> bool {
+        self.node.feature_level() >= capability.level()
     }
 
     pub(crate) fn slots(&self) -> u16 {

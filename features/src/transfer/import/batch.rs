@@ -2,7 +2,7 @@
 //!
 //! As for a file import, a room's history is the only record of what it has, so a repeat at any later time adds nothing.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use futures_util::{StreamExt, stream};
@@ -19,6 +19,7 @@ use super::target::{BATCH, Command, Target};
 use crate::Error;
 use crate::platform::batches::in_batches;
 use crate::platform::host::{Rejected, reference_to};
+use crate::retention::Retention;
 use crate::server_api::batch::result_of;
 use crate::transfer::context::Context;
 
@@ -42,10 +43,53 @@ pub struct ImportedMessage {
     pub message: Message,
 }
 
-type Outcome = Result<u64, Error>;
+impl ImportedMessage {
+    fn sent_at(&self) -> u64 {
+        self.message.origin.as_ref().map_or(0, |origin| origin.at)
+    }
+}
+
+/// The message's seq, or `None` if it had expired.
+type Outcome = Result<Option<u64>, Error>;
+
+enum Step {
+    Submit,
+    Skip,
+    Refuse(&'static str),
+}
+
+/// Recognises expired messages. They are not stored, because the sweep would not reach one that follows a newer message.
+struct Expiry {
+    /// The newest time that has expired. `None` if the room keeps its messages.
+    cutoff: Option<u64>,
+    /// The batch's messages that have not expired.
+    current: HashSet<Cmid>,
+}
+
+impl Expiry {
+    async fn load(cx: &Context, room: RoomId, queue: &[ImportedMessage]) -> Result<Self, store::Error> {
+        let lifetime = Retention::new(cx.host.clone()).lifetime_ms(room).await?;
+        // Nothing expires on the word of an unconfirmed clock.
+        let now = cx.host.try_checked_ms().unwrap_or(0);
+        let cutoff = lifetime.map(|lifetime| now.saturating_sub(lifetime));
+        let current = queue.iter().filter(|imported| Some(imported.sent_at()) > cutoff).map(|imported| imported.id).collect();
+        Ok(Self { cutoff, current })
+    }
+
+    /// A skipped message leaves no trace, so this holds for any id that the batch does not have.
+    fn may_cover(&self, id: Cmid) -> bool {
+        self.cutoff.is_some() && !self.current.contains(&id)
+    }
+}
 
 /// Returns one result for each message.
-pub(crate) async fn append(cx: &Context, open: &Arc<OpenTargets>, messages: Vec<ImportedMessage>, deadline: Instant) -> Vec<BatchResult> {
+pub(crate) async fn append(
+    cx: &Context,
+    open: &Arc<OpenTargets>,
+    messages: Vec<ImportedMessage>,
+    ordered: bool,
+    deadline: Instant,
+) -> Vec<BatchResult> {
     let mut rooms: HashMap<RoomId, (Vec<usize>, Vec<ImportedMessage>)> = HashMap::new();
     for (index, message) in messages.into_iter().enumerate() {
         let (indices, queue) = rooms.entry(message.room).or_default();
@@ -54,7 +98,7 @@ pub(crate) async fn append(cx: &Context, open: &Arc<OpenTargets>, messages: Vec<
     }
     let mut appends = Vec::with_capacity(rooms.len());
     for (room, (indices, queue)) in rooms {
-        appends.push(async move { (indices, append_to_room(cx, open, room, &queue, deadline).await) });
+        appends.push(async move { (indices, append_to_room(cx, open, room, &queue, ordered, deadline).await) });
     }
     let mut running = stream::iter(appends).buffer_unordered(ROOMS_AT_ONCE);
     let mut results = Vec::new();
@@ -62,17 +106,26 @@ pub(crate) async fn append(cx: &Context, open: &Arc<OpenTargets>, messages: Vec<
         results.extend(indices.into_iter().zip(outcomes));
     }
     results.sort_unstable_by_key(|(index, _)| *index);
-    results.into_iter().map(|(_, outcome)| result_of(outcome)).collect()
+    let skipped = || BatchResult { seq: None, error: None };
+    results.into_iter().map(|(_, outcome)| outcome.transpose().map_or_else(skipped, result_of)).collect()
 }
 
-async fn append_to_room(cx: &Context, open: &Arc<OpenTargets>, room: RoomId, queue: &[ImportedMessage], deadline: Instant) -> Vec<Outcome> {
+async fn append_to_room(
+    cx: &Context,
+    open: &Arc<OpenTargets>,
+    room: RoomId,
+    queue: &[ImportedMessage],
+    ordered: bool,
+    deadline: Instant,
+) -> Vec<Outcome> {
     let mut target = open.take(room).unwrap_or_else(|| Target::for_batches(cx, room));
+    target.stops_at_refusal = ordered;
     let mut outcomes = Vec::with_capacity(queue.len());
     let stopped = match timeout_at(deadline, append_all(cx, &mut target, queue, &mut outcomes)).await {
         Ok(result) => result.err().map(api_error),
         Err(_) => Some(Error::new(ErrorCode::Unavailable, "not completed within the batch's time limit; send it again")),
     };
-    if outcomes.iter().any(Result::is_ok)
+    if outcomes.iter().any(|outcome| matches!(outcome, Ok(Some(_))))
         && let Err(error) = mark_read(cx, &mut target).await
     {
         tracing::warn!(%room, %error, "cannot mark imported messages as read");
@@ -91,44 +144,60 @@ async fn append_all(cx: &Context, target: &mut Target, queue: &[ImportedMessage]
     if target.head == 0 || target.is_deleted {
         return Err(Error::from(ErrorCode::NotFound).into());
     }
+    let expiry = Expiry::load(cx, target.id, queue).await?;
     for chunk in queue.chunks(BATCH) {
         cx.host.until_imports_may_run().await;
-        outcomes.extend(append_chunk(cx, target, chunk).await?);
+        outcomes.extend(append_chunk(cx, target, chunk, &expiry).await?);
+        if target.stops_at_refusal && matches!(outcomes.last(), Some(Err(_))) {
+            outcomes.resize(queue.len(), Err(ErrorCode::OutOfOrder.into()));
+            break;
+        }
     }
     target.limit_memory().await
 }
 
-async fn append_chunk(cx: &Context, target: &mut Target, chunk: &[ImportedMessage]) -> anyhow::Result<Vec<Outcome>> {
+/// If the target stops at a refusal, that is the last outcome.
+async fn append_chunk(cx: &Context, target: &mut Target, chunk: &[ImportedMessage], expiry: &Expiry) -> anyhow::Result<Vec<Outcome>> {
     let mut checks = Vec::with_capacity(chunk.len());
     for imported in chunk {
-        let is_stored = recognise(target, imported)?;
-        checks.push(async move { if is_stored { Ok(true) } else { accept_files(cx, imported).await } });
+        let is_skipped = recognise(target, imported)? || expiry.may_cover(imported.id);
+        checks.push(async move { if is_skipped { Ok(true) } else { accept_files(cx, imported).await } });
     }
     let has_files = in_batches(FILE_CHECKS_AT_ONCE, checks).await?;
 
-    let mut commands = Vec::with_capacity(chunk.len());
-    let mut refusals = Vec::with_capacity(chunk.len());
+    let stops = target.stops_at_refusal;
+    let mut commands: Vec<Command> = Vec::with_capacity(chunk.len());
+    let mut steps = Vec::with_capacity(chunk.len());
     for (imported, has_files) in chunk.iter().zip(has_files) {
-        let refusal = match post(target, &commands, imported)? {
-            Some(_) if !has_files => Some("field `attachments`: upload each file to this room for this user first"),
+        // The room would refuse a changed repeat, yet accept the commands after it.
+        let is_repeat = stops && commands.iter().any(|(_, id, _)| *id == imported.id);
+        steps.push(match post(target, &commands, imported, expiry)? {
+            _ if is_repeat || expiry.may_cover(imported.id) => Step::Skip,
+            Some(_) if !has_files => Step::Refuse("field `attachments`: upload each file to this room for this user first"),
             Some(act) => {
                 commands.push((imported.user, imported.id, act));
-                None
+                Step::Submit
             }
-            None => Some("field `origin`: no earlier imported message of this room has the key in `thread` or `reply`"),
-        };
-        refusals.push(refusal);
+            None => Step::Refuse("field `origin`: no earlier imported message of this room has the key in `thread` or `reply`"),
+        });
+        if stops && matches!(steps.last(), Some(Step::Refuse(_))) {
+            break;
+        }
     }
 
     let mut results = target.submit(commands).await?.into_iter();
     let mut outcomes = Vec::with_capacity(chunk.len());
-    for (imported, refusal) in chunk.iter().zip(refusals) {
-        let result = match refusal {
-            Some(detail) => Err(Error::new(ErrorCode::NotFound, detail)),
-            None => results.next().expect("each command has a result").map_err(Error::from),
+    for (imported, step) in chunk.iter().zip(steps) {
+        let result = match step {
+            Step::Submit => results.next().expect("each command has a result, up to the first refusal").map_err(Error::from),
+            Step::Skip => Ok(()),
+            Step::Refuse(detail) => Err(Error::new(ErrorCode::NotFound, detail)),
         };
         let seq = target.seq(imported.id)?;
-        outcomes.push(result.map(|()| seq));
+        outcomes.push(result.map(|()| (seq > 0).then_some(seq)));
+        if stops && matches!(outcomes.last(), Some(Err(_))) {
+            break;
+        }
     }
     Ok(outcomes)
 }
@@ -145,28 +214,31 @@ fn recognise(target: &mut Target, imported: &ImportedMessage) -> anyhow::Result<
 /// Whether the author has uploaded every attachment to the room.
 async fn accept_files(cx: &Context, imported: &ImportedMessage) -> Result<bool, Error> {
     let ImportedMessage { room, user, message, .. } = imported;
-    let at = message.origin.as_ref().map_or(0, |origin| origin.at);
     for attachment in &message.attachments {
-        if !cx.files.accept_imported(attachment.id, *room, *user, at).await? {
+        if !cx.files.accept_imported(attachment.id, *room, *user, imported.sent_at()).await? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-/// `None` if the message names one that is neither stored nor queued.
-fn post(target: &mut Target, queued: &[Command], imported: &ImportedMessage) -> anyhow::Result<Option<RoomCommand>> {
+/// `None` if the message names one that is neither stored, queued nor expired.
+fn post(target: &mut Target, queued: &[Command], imported: &ImportedMessage, expiry: &Expiry) -> anyhow::Result<Option<RoomCommand>> {
     let mut message = imported.message.clone();
     if target.seq(imported.id)? > 0 {
         return Ok(Some(RoomCommand::post(message)));
     }
     if let Some((id, broadcast)) = imported.thread {
-        let Some(root) = seq_or_reference(target, queued, id)? else { return Ok(None) };
-        message.thread = Some(Thread { root, broadcast });
+        message.thread = seq_or_reference(target, queued, id)?.map(|root| Thread { root, broadcast });
+        if message.thread.is_none() && !expiry.may_cover(id) {
+            return Ok(None);
+        }
     }
     if let Some(id) = imported.reply {
-        let Some(seq) = seq_or_reference(target, queued, id)? else { return Ok(None) };
-        message.reply = Some(seq);
+        message.reply = seq_or_reference(target, queued, id)?;
+        if message.reply.is_none() && !expiry.may_cover(id) {
+            return Ok(None);
+        }
     }
     Ok(Some(RoomCommand::post(message)))
 }

@@ -34,6 +34,8 @@ pub struct Target {
     /// The time of the newest message.
     pub latest_at: u64,
     pub events: Index,
+    /// Whether `submit` returns after the first refusal, without results for the later commands.
+    pub(super) stops_at_refusal: bool,
     host: Host,
     dry_run: bool,
     is_resumed: bool,
@@ -86,7 +88,7 @@ impl Target {
     /// Reads only the events after `head`, so `members` is incomplete. The target recognises ids of any form, and `submit` stops at the
     /// first refusal.
     pub async fn resume(host: &Host, id: RoomId, head: u64) -> anyhow::Result<Self> {
-        let mut target = Self { head, is_resumed: true, ..Self::new(host, id) };
+        let mut target = Self { head, is_resumed: true, stops_at_refusal: true, ..Self::new(host, id) };
         target.catch_up().await?;
         Ok(target)
     }
@@ -107,6 +109,7 @@ impl Target {
             host: host.clone(),
             dry_run: false,
             is_resumed: false,
+            stops_at_refusal: false,
             indexes_keys: false,
             is_spilling: false,
             sends_references: true,
@@ -176,7 +179,7 @@ impl Target {
         }
         let mut results = Vec::with_capacity(commands.len());
         let mut retries = 0;
-        while results.len() < commands.len() && !(self.is_resumed && matches!(results.last(), Some(Err(_)))) {
+        while results.len() < commands.len() && !(self.stops_at_refusal && matches!(results.last(), Some(Err(_)))) {
             if self.seq(commands[results.len()].1)? > 0 {
                 results.push(Ok(()));
                 continue;

@@ -1,8 +1,56 @@
-//! The body of a message batch, with the fields that the released [`MessageBatch`](super::MessageBatch) lacks.
+//! The bodies of a backend's posts, with the fields that the released [`MessageBatch`](super::MessageBatch) and its kin lack.
 
 use serde::{Deserialize, Serialize};
 
 use crate::content::{Attachment, Custom, Thread};
+use crate::{RoomId, UserId};
+
+/// A message to post as a user or bot, who must be a member of the room unless its viewers may post.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ServerMessage"))]
+#[serde(deny_unknown_fields)]
+pub struct FullServerMessage {
+    pub room: RoomId,
+    pub user: UserId,
+    /// It may be empty if the message has `custom`.
+    #[serde(default)]
+    pub text: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Thread>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub custom: Option<Custom>,
+    /// Stores and delivers the message without an unread count, a mention or a notification.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub silent: bool,
+    /// An idempotency key for this message. It takes precedence over the `Idempotency-Key` header.
+    #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 128)))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+}
+
+/// `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "SystemMessage"))]
+#[serde(deny_unknown_fields)]
+pub struct FullSystemMessage {
+    /// It may be empty if the message has `custom`.
+    #[serde(default)]
+    pub text: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Thread>,
+    /// The key `call` is reserved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub custom: Option<Custom>,
+    /// Stores and delivers the message without an unread count, a mention or a notification.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub silent: bool,
+}
 
 /// `POST /v1/server/messages/batch`: at most 4 MiB.
 #[doc(hidden)]
@@ -12,6 +60,9 @@ use crate::content::{Attachment, Custom, Thread};
 pub struct FullMessageBatch {
     #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 1000)))]
     pub messages: Vec<BatchMessage>,
+    /// Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ordered: bool,
 }
 
 /// A message of a batch: a new one, or with `origin` one from another system's history.
@@ -24,7 +75,8 @@ pub struct BatchMessage {
     pub room: String,
     /// The id of a user, a bot or the system user, or `ext:` and a user's percent-encoded external id.
     pub user: String,
-    /// It may be empty if the message has attachments.
+    /// It may be empty if the message has attachments or `custom`.
+    #[serde(default)]
     pub text: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply: Option<u64>,
@@ -32,6 +84,9 @@ pub struct BatchMessage {
     pub thread: Option<Thread>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub custom: Option<Custom>,
+    /// Stores and delivers the message without an unread count, a mention or a notification.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub silent: bool,
     /// An idempotency key, which takes precedence over the `Idempotency-Key` header. With `origin`, it must be unique in the room.
     #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 128)))]
     #[serde(default, skip_serializing_if = "Option::is_none")]

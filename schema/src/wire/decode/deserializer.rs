@@ -157,7 +157,7 @@ impl<'de> SeqAccess<'de> for Elements<'_, 'de> {
         match self.advance() {
             Ok(true) => match seed.deserialize(&mut *self.reader) {
                 Ok(value) => Ok(Some(value)),
-                Err(error) => Err(error),
+                Err(error) => Err(self.locate_element(error)),
             },
             Ok(false) => Ok(None),
             Err(error) => Err(error),

@@ -13,8 +13,14 @@ pub struct Error(Box<Details>);
 #[derive(Debug)]
 struct Details {
     /// Outermost first.
-    path: Vec<&'static str>,
+    path: Vec<Step>,
     message: String,
+}
+
+#[derive(Debug)]
+enum Step {
+    Field(&'static str),
+    Index(usize),
 }
 
 impl Error {
@@ -29,7 +35,12 @@ impl Error {
     }
 
     pub fn in_field(mut self, field: &'static str) -> Self {
-        self.0.path.insert(0, field);
+        self.0.path.insert(0, Step::Field(field));
+        self
+    }
+
+    pub fn at_index(mut self, index: usize) -> Self {
+        self.0.path.insert(0, Step::Index(index));
         self
     }
 }
@@ -37,7 +48,15 @@ impl Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.0.path.is_empty() {
-            write!(f, "field `{}`: ", self.0.path.join("."))?;
+            f.write_str("field `")?;
+            for (position, step) in self.0.path.iter().enumerate() {
+                match step {
+                    Step::Field(name) if position == 0 => f.write_str(name)?,
+                    Step::Field(name) => write!(f, ".{name}")?,
+                    Step::Index(index) => write!(f, "[{index}]")?,
+                }
+            }
+            f.write_str("`: ")?;
         }
         f.write_str(&self.0.message)
     }

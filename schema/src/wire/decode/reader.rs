@@ -98,7 +98,7 @@ impl<'de> Reader<'de> {
 
     /// The elements of the container that the last token opened.
     pub fn elements(&mut self) -> Elements<'_, 'de> {
-        Elements { depth: self.depth(), reader: self, fields: &[], start: 0 }
+        Elements { depth: self.depth(), reader: self, fields: &[], start: 0, is_list: false, started: 0 }
     }
 
     pub fn open_array(&mut self, expected: &dyn Expected) -> Result<Elements<'_, 'de>> {
@@ -107,7 +107,7 @@ impl<'de> Reader<'de> {
             Cursor::MessagePack(cursor) => cursor.array_token(),
         };
         match token? {
-            Token::Array => Ok(self.elements()),
+            Token::Array => Ok(Elements { is_list: true, ..self.elements() }),
             other => Err(Error::invalid_type(other.unexpected(), expected)),
         }
     }
@@ -176,12 +176,17 @@ pub struct Elements<'a, 'de> {
     fields: &'static [&'static str],
     /// The offset of the current element, from which an error finds its field's name.
     start: usize,
+    /// Whether an error's path gets the element's index.
+    is_list: bool,
+    /// The number of elements so far, including the current one.
+    started: usize,
 }
 
 impl Elements<'_, '_> {
     /// Moves to the next element, and returns whether there is one.
     pub fn advance(&mut self) -> Result<bool> {
         self.close_inner()?;
+        self.started += 1;
         self.start = either!(&self.reader.cursor, cursor => cursor.offset);
         Ok(self.reader.depth() == self.depth && self.reader.has_next()?)
     }
@@ -196,6 +201,12 @@ impl Elements<'_, '_> {
             Cursor::MessagePack(cursor) if cursor.depth == self.depth => Some(cursor.size_hint()),
             _ => None,
         }
+    }
+
+    /// Adds the current element of a list to the error's path.
+    #[cold]
+    pub fn locate_element(&self, error: Error) -> Error {
+        if self.is_list { error.at_index(self.started - 1) } else { error }
     }
 
     /// Adds the current field to the error's path.

@@ -30,6 +30,9 @@ pub fn records() {
     check("folder_shard", &FolderShard { room: room(), shard: 3, paths, dropped: vec![(id, 40)] });
     check("folder_revision", &FolderRevision { room: room(), revision: 9 });
     check("owned_files", &OwnedFiles { files: vec![(id, 5000)], ..OwnedFiles::shard_for(ann(), id) });
+    let page = OwnedPage { revision: 3, files: vec![(id, 5000)], ..OwnedPage::of(ann(), id) };
+    check("owned_shard", &OwnedShard { pages: vec![page.total()], ..OwnedShard::of(ann(), id) });
+    check("owned_page", &page);
     check("message_files", &MessageFiles { room: room(), seq: 70_000, files: vec![id] });
     check("file_bucket", &FileBucket::of(room(), 70_000));
     let entries = vec![AssetEntry { file: id, name: "wave".into(), pack: Some("Team".into()) }];

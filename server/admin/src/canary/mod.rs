@@ -17,6 +17,7 @@ use anyhow::Context;
 use hubbub_auth::{Auth, Identity};
 use hubbub_edge::IoWorkers;
 use schema::client::{Create, Hello, Post, Signal};
+use schema::id::is_canary_id;
 use schema::{ClientEvent, Cmid, DeviceId, InstallationId, LoginId, RoomId, RoomKind, RoomSettings, UserId};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
@@ -38,14 +39,10 @@ pub struct Canary {
 
 /// Returns whether the user is the canary of any installation.
 pub fn is_canary(user: UserId) -> bool {
-    has_zero_timestamp(user.0)
+    is_canary_id(user.0)
 }
 pub fn is_canary_room(room: RoomId) -> bool {
-    has_zero_timestamp(room.0)
-}
-/// `Canary::id` uses timestamp 0, which real accounts and rooms never have.
-fn has_zero_timestamp(id: Uuid) -> bool {
-    id.as_bytes()[..6] == [0; 6]
+    is_canary_id(room.0)
 }
 
 impl Canary {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::http::Uri;
 use axum::http::request::Parts;
-use features::tenants::{issuer_in, room_id_in};
+use features::tenants::{Tenants, issuer_in, room_id_in};
 use percent_encoding::percent_decode_str;
 use schema::routes::Route;
 use schema::{ErrorCode, RoomId, UserId};
@@ -21,7 +21,7 @@ pub fn is_in_path(uri: &Uri) -> bool {
 }
 
 /// Most HTTP clients percent-encode the colon too.
-fn is_external(segment: &str) -> bool {
+pub(super) fn is_external(segment: &str) -> bool {
     percent_decode_str(segment).take(PREFIX.len()).eq(PREFIX.bytes())
 }
 
@@ -34,8 +34,21 @@ fn decode_external(text: &str) -> Option<String> {
     if is_external(text) { decode(text) } else { Some(text.to_owned()) }
 }
 
-fn invalid_field(name: &str) -> Problem {
-    Problem::new(ErrorCode::BadRequest, format!("field `{name}`: must be an id, or `ext:` and a percent-encoded external id"))
+fn invalid_id() -> Problem {
+    Problem::new(ErrorCode::BadRequest, "must be an id, or `ext:` and a percent-encoded external id")
+}
+
+/// Adds the field's path to an error of [`Resolver`].
+pub(super) fn in_field(path: &str, problem: Problem) -> Problem {
+    if problem.code.is_temporary() { problem } else { Problem { detail: format!("field `{path}`: {}", problem.detail), ..problem } }
+}
+
+/// The room that a user's request names by its id or its external id. The caller must check that the user may see it.
+pub async fn room_of_user(http: &Http, user: UserId, name: &str) -> Result<RoomId, Problem> {
+    match name.strip_prefix(PREFIX) {
+        Some(external_id) => Ok(http.service::<Tenants>()?.room_named(Some(user), external_id).await?),
+        None => name.parse().map_err(|_| ErrorCode::NotFound.into()),
+    }
 }
 
 pub struct Resolver<'a> {
@@ -46,7 +59,11 @@ pub struct Resolver<'a> {
 
 impl<'a> Resolver<'a> {
     pub fn new(http: &'a Http, key: &ServerKey) -> Result<Self, Problem> {
-        Ok(Self { http, api: http.service()?, workspace: key.workspace() })
+        Self::in_tenant(http, key.workspace())
+    }
+
+    pub fn in_tenant(http: &'a Http, workspace: Option<RoomId>) -> Result<Self, Problem> {
+        Ok(Self { http, api: http.service()?, workspace })
     }
 
     /// `None` if `text` is neither an id nor an external id. Errors: `not_found` for an unknown external id.
@@ -65,15 +82,15 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    /// Resolves the field `user`. Errors: `bad_request`, and `not_found` for an unknown external id.
+    /// Errors: `bad_request`, and `not_found` for an unknown external id.
     pub async fn user_in_body(&self, value: &str) -> Result<UserId, Problem> {
-        let text = decode_external(value).ok_or_else(|| invalid_field("user"))?;
-        self.user(&text).await?.ok_or_else(|| invalid_field("user"))
+        let text = decode_external(value).ok_or_else(invalid_id)?;
+        self.user(&text).await?.ok_or_else(invalid_id)
     }
 
-    /// Resolves the field `room`. Errors: `bad_request`.
+    /// Errors: `bad_request`.
     pub fn room_in_body(&self, value: &str) -> Result<RoomId, Problem> {
-        decode_external(value).and_then(|text| self.room(&text)).ok_or_else(|| invalid_field("room"))
+        decode_external(value).and_then(|text| self.room(&text)).ok_or_else(invalid_id)
     }
 
     /// The id is derived, so the room may not exist.

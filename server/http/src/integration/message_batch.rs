@@ -12,10 +12,10 @@ use features::{Error, now_ms};
 use futures_util::future::{join_all, try_join_all};
 use schema::client::RoomCommand;
 use schema::event::{Message, Origin};
-use schema::rest::{AuditActor, BatchMessage, BatchOrigin, BatchResult, BatchResults, FullMessageBatch};
+use schema::rest::{AuditActor, BatchError, BatchMessage, BatchOrigin, BatchResult, BatchResults, FullMessageBatch};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
-use super::external::Resolver;
+use super::external::{Resolver, in_field};
 use super::messages::{AUTHOR_DISABLED, own_key, refuse_call_record};
 use super::{Api, ServerApi, ServerKey, users};
 use crate::json::Batch;
@@ -56,24 +56,54 @@ pub async fn post(
     key: ServerKey,
     Service(api): Api,
     header: Key,
-    Batch(FullMessageBatch { messages }): Batch<FullMessageBatch>,
+    Batch(FullMessageBatch { messages, ordered }): Batch<FullMessageBatch>,
 ) -> Result<Json<BatchResults>, Problem> {
     let resolver = Resolver::new(&http, &key)?;
     let authors = find_authors(&http, &api, &resolver, &messages).await?;
     let mut results = vec![BatchResult { seq: None, error: None }; messages.len()];
     let mut entries = Vec::with_capacity(messages.len());
+    let mut rooms = Vec::with_capacity(messages.len());
+    let mut stopped = HashSet::new();
     for (index, message) in messages.into_iter().enumerate() {
-        let room = resolver.room_in_body(&message.room)?;
+        let room = resolver.room_in_body(&message.room).map_err(|problem| in_field(&format!("messages[{index}].room"), problem))?;
+        rooms.push(room);
+        if stopped.contains(&room) {
+            results[index] = batch::result_of(Err(ErrorCode::OutOfOrder.into()));
+            continue;
+        }
         let author = authors[&author_of(&message)].clone();
         match author.and_then(|user| prepare(message, room, user, header.step(&index.to_string()))) {
             Ok(post) => entries.push(Entry { index, room, post }),
-            Err(error) => results[index] = batch::result_of(Err(error)),
+            Err(error) => {
+                results[index] = batch::result_of(Err(error));
+                stopped.extend(ordered.then_some(room));
+            }
         }
     }
     audit_imports(&http, &key, &entries).await?;
-    submit(&http, &api, entries, &mut results).await?;
+    submit(&http, &api, entries, ordered, &mut results).await?;
+    if ordered {
+        name_causes(&rooms, &mut results);
+    }
     let failed = results.iter().filter(|result| result.error.is_some()).count() as u32;
     Ok(Json(BatchResults { results, failed }))
+}
+
+/// Whether the later messages of the room must wait for this one.
+fn stops_room(error: &BatchError, ordered: bool) -> bool {
+    error.temporary || ordered && batch::leaves_gap(error.code)
+}
+
+/// Tells each message that was held back which one stopped its room.
+fn name_causes(rooms: &[RoomId], results: &mut [BatchResult]) {
+    let mut causes = HashMap::new();
+    for (index, (room, result)) in rooms.iter().zip(results).enumerate() {
+        let Some(error) = result.error.as_mut().filter(|error| stops_room(error, true)) else { continue };
+        let cause = *causes.entry(room).or_insert(index);
+        if cause < index && error.code == ErrorCode::OutOfOrder {
+            error.detail = format!("this room stopped at `messages[{cause}]`; resolve that error, then send both again");
+        }
+    }
 }
 
 fn author_of(message: &BatchMessage) -> Author {
@@ -90,10 +120,14 @@ async fn find_authors(
     let mut found = Vec::with_capacity(authors.len());
     for page in authors.chunks(READS_IN_FLIGHT) {
         let reads: Vec<_> = page.iter().map(|author| find_author(http, api, resolver, author)).collect();
-        for result in join_all(reads).await {
+        for (author, result) in page.iter().zip(join_all(reads).await) {
             found.push(match result {
                 Ok(user) => Ok(user),
                 Err(Problem { code: code @ (ErrorCode::NotFound | ErrorCode::Forbidden), detail, .. }) => Err(Error::new(code, detail)),
+                Err(problem) if problem.code == ErrorCode::BadRequest => {
+                    let index = messages.iter().position(|message| message.user == author.0).expect("each author has a message");
+                    return Err(in_field(&format!("messages[{index}].user"), problem));
+                }
                 Err(problem) => return Err(problem),
             });
         }
@@ -120,7 +154,7 @@ async fn find_author(http: &Http, api: &ServerApi, resolver: &Resolver<'_>, auth
 
 /// `default_key` applies to a message without a key of its own.
 fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) -> Result<Post, Error> {
-    let BatchMessage { text, reply, thread, custom, key, attachments, origin, .. } = message;
+    let BatchMessage { text, reply, thread, custom, silent, key, attachments, origin, .. } = message;
     if origin.is_some() && key.is_none() {
         return Err(Error::new(ErrorCode::BadRequest, "missing field `key`: without it, a repeated import would store the message twice"));
     }
@@ -128,7 +162,7 @@ fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) 
     if user == UserId::SYSTEM {
         refuse_call_record(custom.as_ref())?;
     }
-    let mut message = Message { text, reply, thread, custom, attachments, ..Message::default() };
+    let mut message = Message { text, reply, thread, custom, attachments, ..Message::default() }.with_silent(silent);
     let Some(BatchOrigin { at, thread, broadcast, reply }) = origin else {
         let cmid = key.is_given().then(|| key.cmid(user, room, None));
         return Ok(Post::New(Item::Submit { user, room, cmid, act: RoomCommand::post(message) }));
@@ -139,7 +173,7 @@ fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) 
     if at < EARLIEST_ORIGIN_MS {
         return Err(Error::new(ErrorCode::BadRequest, "field `origin.at`: must be in milliseconds, not seconds"));
     }
-    if message.text.trim().is_empty() && message.attachments.is_empty() {
+    if message.text.trim().is_empty() && message.attachments.is_empty() && !message.is_custom_only() {
         return Err(Error::new(ErrorCode::BadRequest, "field `text`: must not be empty"));
     }
     message.origin = Some(Origin { at, thread: None });
@@ -191,7 +225,7 @@ async fn audit_imports(http: &Http, key: &ServerKey, entries: &[Entry]) -> Resul
 }
 
 /// Submits each run of new or of imported messages after the previous run, which keeps a room's order across both kinds.
-async fn submit(http: &Http, api: &ServerApi, entries: Vec<Entry>, results: &mut [BatchResult]) -> Result<(), Problem> {
+async fn submit(http: &Http, api: &ServerApi, entries: Vec<Entry>, ordered: bool, results: &mut [BatchResult]) -> Result<(), Problem> {
     let deadline = batch::deadline();
     let mut stalled = HashSet::new();
     let mut entries = entries.into_iter().peekable();
@@ -211,12 +245,12 @@ async fn submit(http: &Http, api: &ServerApi, entries: Vec<Entry>, results: &mut
             }
         }
         let done = if is_imported {
-            http.service::<Transfers>()?.append(imported, deadline).await?
+            http.service::<Transfers>()?.append(imported, ordered, deadline).await?
         } else {
-            batch::run_until(&api.host, new, deadline).await.results
+            batch::run_until(&api.host, new, ordered, deadline).await.results
         };
         for ((index, room), result) in places.into_iter().zip(done) {
-            if result.error.as_ref().is_some_and(|error| error.temporary) {
+            if result.error.as_ref().is_some_and(|error| stops_room(error, ordered)) {
                 stalled.insert(room);
             }
             results[index] = result;

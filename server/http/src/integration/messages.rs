@@ -7,7 +7,7 @@ use features::Error;
 use schema::client::RoomCommand;
 use schema::content::Custom;
 use schema::event::Message;
-use schema::rest::{Committed, Page, ServerMessage, SystemMessage, UpdateMessage};
+use schema::rest::{Committed, FullServerMessage, FullSystemMessage, Page, UpdateMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 
@@ -18,7 +18,7 @@ use crate::{Ack, Http, Problem};
 
 pub(super) const AUTHOR_DISABLED: &str = "field `user`: cannot post as a disabled account";
 
-pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<ServerMessage>) -> Result<Json<Committed>, Problem> {
+pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<FullServerMessage>) -> Result<Json<Committed>, Problem> {
     let user = body.user;
     let room = body.room;
     let key = own_key(body.key.as_deref())?.unwrap_or(header);
@@ -37,11 +37,11 @@ pub async fn post_system(
     _: Api,
     Params(room): Params<RoomId>,
     header: Key,
-    Body(body): Body<SystemMessage>,
+    Body(body): Body<FullSystemMessage>,
 ) -> Result<Json<Committed>, Problem> {
-    let SystemMessage { text, reply, thread, custom } = body;
+    let FullSystemMessage { text, reply, thread, custom, silent } = body;
     refuse_call_record(custom.as_ref())?;
-    let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() });
+    let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() }.with_silent(silent));
     submit(&http, UserId::SYSTEM, room, &header, act).await
 }
 
@@ -106,6 +106,6 @@ pub(super) fn own_key(key: Option<&str>) -> Result<Option<Key>, Error> {
     }
 }
 
-fn act(ServerMessage { text, reply, thread, custom, .. }: ServerMessage) -> RoomCommand {
-    RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() })
+fn act(FullServerMessage { text, reply, thread, custom, silent, .. }: FullServerMessage) -> RoomCommand {
+    RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() }.with_silent(silent))
 }

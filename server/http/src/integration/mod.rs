@@ -6,6 +6,7 @@ pub mod api_keys;
 pub mod bots;
 pub mod commands;
 mod external;
+pub(crate) mod external_fields;
 pub mod files;
 pub mod incoming;
 pub mod lists;
@@ -27,6 +28,7 @@ use store::Ephemeral;
 use store::ephemeral::Budget;
 
 pub use access::{Operator, ServerKey, api_key, refuse_admin};
+pub(crate) use external::room_of_user;
 
 /// What the handlers of the server API use.
 pub struct ServerApi {
