@@ -48,9 +48,11 @@ export async function readHistory(fetchPage: (query: HistoryQuery) => Promise<Pa
       const message = chatMessageOf(event);
       const { edits, deleted, custom } = marksOf(log, event.seq);
       const edit = edits[edits.length - 1];
-      if (message && custom) message.custom = custom.custom;
+      if (!message || deleted) return [];
+      if (custom) message.custom = custom.custom;
       // An encrypted edit has no text.
-      return !message || deleted ? [] : { ...message, text: edit && !edit.event ? edit.text : message.text };
+      if (edit && !edit.event) message.text = edit.text;
+      return message;
     });
     messages = [...older, ...messages];
     if (page.from <= 1 || page.from === before || messages[0]?.ordinal === 1) return { messages, before: null };

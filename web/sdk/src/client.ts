@@ -202,7 +202,7 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Queues a message, and resolves once it is in the outbox. `stored` waits for the server. `reply` is the seq of a message to quote. */
   post(room: RoomId, text: string, reply?: number): Promise<Entry> {
-    return this.outbox.add(room, { post: reply === undefined ? { text } : { text, reply } });
+    return this.send(room, reply === undefined ? { text } : { text, reply });
   }
 
   /** Like `post`, for a message with attachments, a thread or custom data. */

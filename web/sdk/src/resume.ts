@@ -6,8 +6,7 @@ import type { Gap, Hello, Ready, Resume } from './types';
 /** The longest prefix of `rooms` that fits. All fields are ASCII, so characters are bytes. */
 export function fitHello(hello: Hello, rooms: readonly Resume[]): Resume[] {
   let bytes = JSON.stringify({ hello: { ...hello, resume: [] } }).length;
-  const over = rooms.findIndex((room) => (bytes += JSON.stringify(room).length + 1) > MESSAGE_BYTES_MAX);
-  return rooms.slice(0, over < 0 ? rooms.length : over);
+  return rooms.filter((room) => (bytes += JSON.stringify(room).length + 1) <= MESSAGE_BYTES_MAX);
 }
 
 /** What was missed in rooms that `hello` left out, in the form in which the server reports a gap. */

@@ -159,7 +159,6 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   hear(said: ServerEvent): void {
-    if ('behind' in said) this.delivery.onBehind(said.behind.room);
     if ('event' in said) this.onEvent(said.event);
     else if ('room' in said) this.adopt(said.room);
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
@@ -322,6 +321,7 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   /** Thousands of rooms can fall behind at once. They take turns, so that their requests do not overflow the connection's queue. */
   private onBehind(room: RoomId, head: number): void {
+    this.delivery.onBehind(room);
     this.note(room, head);
     this.catchUps.push(this.catchUps.shift()!.then(() => this.catchUp(room, head)).catch(() => undefined));
   }

@@ -5,7 +5,17 @@ import { renderToString } from 'react-dom/server';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Client, type Event, type InboxRoom, type PostingStatus, type RoomRight, type RoomState } from '../src';
 import { HubbubProvider } from '../src/react';
-import { Conversation, Header, Inbox, InboxItem, LiveChat, type CommonProps, type HeaderProps, type InboxProps, type Parts } from '../src/ui';
+import {
+  Conversation,
+  Header,
+  Inbox,
+  InboxItem,
+  LiveChat,
+  type CommonProps,
+  type HeaderProps,
+  type InboxProps,
+  type Parts,
+} from '../src/ui';
 import { MessageLog } from '../src/ui/message-log';
 import { memberRights, viewerRights, without, type Membership, type Rights } from '../src/ui/rights';
 import { RoomContext, type DisplayedMessage, type RoomView } from '../src/ui/room';
@@ -40,7 +50,8 @@ test('a part can be wrapped, and a text replaced', () => {
 });
 
 test('a message with only custom data takes no space, unless a part shows it', () => {
-  const message = (seq: number, text: string) => ({ key: `${seq}`, seq, user: user(1), at: 0, text, custom: { seq } }) as DisplayedMessage;
+  const message = (seq: number, text: string) =>
+    ({ key: `${seq}`, seq, user: user(1), at: 0, text, custom: { seq } }) as unknown as DisplayedMessage;
   const render = (messages: DisplayedMessage[], parts: CommonProps['parts'] = {}): string => {
     const view = { blocks: { users: [] } } as unknown as RoomView;
     const Message: Parts['Message'] = (props) => `[${props.message.text} ${props.continues}]`;

@@ -35,7 +35,9 @@ export function RequestMessages({ room }: { room: Room }): ReactNode {
       </EmptyState>
     );
   const messages = (liveSpan(log)?.events ?? [])
-    .filter((event) => messageOf(event) && !isCustomOnly(messageOf(event)) && event.user !== SYSTEM_USER && !marksOf(log, event.seq).deleted)
+    .filter(
+      (event) => messageOf(event) && !isCustomOnly(messageOf(event)) && event.user !== SYSTEM_USER && !marksOf(log, event.seq).deleted,
+    )
     .slice(-SHOWN_MAX);
   return (
     // The reversed column starts scrolled to the end.

@@ -15,7 +15,8 @@ const CHARACTERS_MAX = 300;
 /** Whether this is someone else's message in the open room or its open thread. */
 export function isAnnounced(event: Event, room: string, thread: number | null, { me, blocked }: Pick<State, 'me' | 'blocked'>): boolean {
   const message = messageOf(event);
-  if (event.room !== room || !message || message.silent || isCustomOnly(message) || event.user === me || blocked.has(event.user)) return false;
+  if (event.room !== room || !message || message.silent || isCustomOnly(message) || event.user === me || blocked.has(event.user))
+    return false;
   const root = threadOnlyRoot(event);
   return !root || root === thread;
 }

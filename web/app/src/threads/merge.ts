@@ -35,7 +35,9 @@ export function mergeThread(log: RoomLog, root: number, pages: readonly ThreadPa
   const live = log.spans.flatMap((span) => span.events).filter(({ seq }) => seq > (pages[0]?.summary.last_seq ?? root));
   const exists = (event: Event | null | undefined): event is Event => !!event && !!messageOf(event) && !marks.get(event.seq)?.deleted;
   const first = pages.length > 0 ? fetched.find(({ seq }) => seq === root) : eventAt(log, root);
-  const replies = [...fetched, ...live].filter((event) => messageOf(event)?.thread?.root === root && exists(event) && !isCustomOnly(messageOf(event)));
+  const replies = [...fetched, ...live].filter(
+    (event) => messageOf(event)?.thread?.root === root && exists(event) && !isCustomOnly(messageOf(event)),
+  );
   return { first: exists(first) ? first : null, replies, marks };
 }
 
