@@ -1,19 +1,22 @@
 // A room's name and topic, who is here, and what can be opened beside it.
 
 import { ASSISTANT_USER } from '@hubbub/sdk';
-import { useRef, useState } from 'react';
+import { useState } from 'react';
 import { Avatar, statusOf, Tile } from '../components/Avatar';
 import { Icon } from '../components/Icon';
-import { Popover } from '../components/Popover';
 import { roomName } from '../model/names';
 import { useApp } from '../model/state';
-import { agoOf, localDate } from '../model/times';
+import { agoOf } from '../model/times';
 import { useFreshProfile, useHere } from '../model/use';
 import type { Open } from '../rooms/dialogs';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { slot, wrapped } from '../shell/registry';
 import { HeaderTools } from './HeaderTools';
 import type { View } from './useRoom';
 import { say } from '../words';
+
+const DatePicker = lazy(() => import('./DatePicker'));
 
 /** `members`, `pins`, `thread`, or the name of a registered panel. */
 export type PanelName = string;
@@ -37,7 +40,7 @@ export function Header({ view, panel, onPanel, onBack, onDate, onOpen }: HeaderP
       </button>
       {slot('roomBadge', { room: room.state })}
       <HeaderTools room={room.state} name={name} panel={panel} onPanel={onPanel} onDate={setDate} onDetails={() => onOpen({ what: 'room', room: id })} />
-      {date && <DatePicker anchor={date} onClose={() => setDate(null)} onDate={onDate} />}
+      {date && <Boundary><DatePicker anchor={date} onClose={() => setDate(null)} onDate={onDate} /></Boundary>}
     </header>
   );
 }
@@ -54,22 +57,4 @@ function Under({ view }: { view: View }) {
     return <>{presence}{status && <> · <bdi>{status}</bdi></>}</>;
   }
   return settings.topic || (online ? say('header.here', { online, members }) : say('header.members', { count: members }));
-}
-
-function DatePicker({ anchor, onClose, onDate }: { anchor: DOMRect; onClose: () => void; onDate: (at: number) => void }) {
-  const input = useRef<HTMLInputElement>(null);
-  const go = () => {
-    const value = input.current?.value;
-    if (!value) return;
-    onClose();
-    onDate(new Date(`${value}T00:00`).getTime());
-  };
-  return (
-    <Popover anchor={anchor} onClose={onClose} label={say('date.title')}>
-      <form className="flex items-end gap-2 p-1.5" onSubmit={(event) => { event.preventDefault(); go(); }}>
-        <label className="flex-1"><span className="block text-xs font-medium text-ink-2">{say('date.field')}</span><input ref={input} data-first type="date" required className="field mt-1 min-h-10 text-sm" max={localDate(Date.now())} /></label>
-        <button type="submit" className="btn btn-accent">{say('date.go')}</button>
-      </form>
-    </Popover>
-  );
 }
