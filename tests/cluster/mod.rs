@@ -4,6 +4,7 @@ mod accounts;
 mod balance;
 mod binding;
 mod observability;
+mod replacement;
 mod restore;
 mod scale_api;
 mod scaling;
@@ -121,6 +122,7 @@ fn node_waiting_for_its_cluster_exits_on_sigterm() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::start(folder.path(), 3);
     let node = restart_without_quorum(&mut cluster);
+    assert!(node.log().contains("set cluster.join"), "{}", node.log());
     let status_error = |node: &Node| String::from_utf8(node.command(&["cluster", "status"]).stderr).unwrap();
     assert!(status_error(node).contains("is still starting"), "{}", status_error(node));
     node.signal(Signal::TERM);

@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout};
 use super::Membership;
 use super::pacer::MovePacer;
 use crate::detector::{CHECK_INTERVAL_MS, Suspect};
-use crate::plan::{Plan, in_flight, moves_in_flight_max, plan, voters};
+use crate::plan::{Plan, in_flight, moves_in_flight_max, plan, voters_without_absent};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome, State, Status};
 
@@ -105,7 +105,9 @@ impl Membership {
                 continue;
             }
             let metrics = self.inner.raft.metrics().borrow().clone();
-            if let Some(change) = next_change(&self.state(), &self.state_after_removals(), &metrics) {
+            // A change takes effect when it is appended. Without a quorum, it could leave only voters that have just failed.
+            let absent = if self.has_recent_quorum() { self.absent_members() } else { BTreeSet::new() };
+            if let Some(change) = next_change(&self.state(), &self.state_after_removals(), &absent, &metrics) {
                 tracing::info!(?change, "changing cluster membership");
                 match timeout(VOTER_CHANGE_TIMEOUT, self.inner.raft.change_membership(change, true)).await {
                     Ok(Ok(_)) => {}
@@ -129,7 +131,7 @@ fn plan_to_commands(plan: &Plan, may_start_moves: bool) -> Vec<Command> {
 type Change = ChangeMembers<u64, BasicNode>;
 
 /// Returns the next single change: first add missing members as learners, then correct the voters, then drop removed nodes.
-fn next_change(state: &State, after_removals: &State, metrics: &RaftMetrics<u64, BasicNode>) -> Option<Change> {
+fn next_change(state: &State, after_removals: &State, absent: &BTreeSet<NodeId>, metrics: &RaftMetrics<u64, BasicNode>) -> Option<Change> {
     if !state.is_founded() {
         return None;
     }
@@ -142,7 +144,7 @@ fn next_change(state: &State, after_removals: &State, metrics: &RaftMetrics<u64,
         return Some(ChangeMembers::AddNodes(missing));
     }
     let current: BTreeSet<NodeId> = membership.voter_ids().map(NodeId).collect();
-    let wanted = voters(after_removals, &current, &caught_up_nodes(metrics));
+    let wanted = voters_without_absent(after_removals, &current, &caught_up_nodes(metrics), absent);
     // A joint configuration left by a failed leader is completed by the next leader.
     if is_joint || wanted != current {
         return Some(ChangeMembers::ReplaceAllVoters(wanted.iter().map(|id| id.0).collect()));

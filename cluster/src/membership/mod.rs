@@ -21,7 +21,8 @@
 //!    leader resigns.
 //! 10. **Quiet learners.** In a healthy cluster of four or more, a learner sends a heartbeat every 250 ms, and may be silent for 1.2 s
 //!     while its connection is open.
-//! 11. **Removal.** A stopped voter keeps its vote unless a learner can take it. The leader takes the vote before it commits `Remove`.
+//! 11. **Removal.** A stopped voter keeps its vote unless a learner can take it, or it stays down for two minutes while three nodes are
+//!     active. The leader takes the vote before it commits `Remove`.
 
 mod activation;
 mod election;
@@ -61,6 +62,7 @@ use tokio::time::Instant;
 
 use crate::detector::Detector;
 use crate::link::Mesh;
+use crate::plan::Outages;
 use crate::raft::{Drains, TypeConfig};
 use crate::ring::{NodeId, Ring};
 use crate::state::{Command, MembershipStatus, Outcome, Refusal, Spec, State, Status};
@@ -119,6 +121,7 @@ struct Inner {
     is_retiring: AtomicBool,
     /// The voters whose removal this leader has deferred, with their incarnations.
     leaving: Mutex<BTreeMap<NodeId, u64>>,
+    outages: Mutex<Outages>,
     drains: Drains,
     /// The log index of the last activation that ended a drain. A later drain is still in force.
     undrained_at: AtomicU64,
@@ -172,7 +175,7 @@ impl Membership {
                 }
                 Err(Error::Unavailable) => tracing::warn!(
                     "waiting for the cluster: a majority of voters must be running and reachable in both directions, and this \
-                     node must still be a member"
+                     node must still be a member; if the nodes' addresses have changed, set cluster.join to the new ones"
                 ),
                 Err(error) => return Err(error),
             }

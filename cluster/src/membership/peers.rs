@@ -46,6 +46,7 @@ impl Membership {
             let inputs = (version, configured, has_quorum);
             if quiet_inputs.replace(inputs) != Some(inputs) {
                 self.update_quiet_nodes();
+                self.inner.outages.lock().observe(&self.state(), has_quorum, self.now_ms());
             }
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },

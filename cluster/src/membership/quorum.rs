@@ -1,6 +1,7 @@
 //! Tracks whether the cluster has a quorum. The leader counts acknowledgements, and each of its appends carries the time since the last
 //! majority. Losing the quorum does not change which node serves a slot.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
@@ -10,9 +11,13 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Membership;
+use crate::plan::{QuorumRisk, quorum_risk};
+use crate::ring::NodeId;
 
 /// Long enough for an election or two. Shorter outages are not reported.
 pub const QUORUM_TIMEOUT_MS: u64 = 1_000;
+/// An acknowledgement that is this recent shows that the majority is running.
+const ACKNOWLEDGED_MS: u64 = 300;
 const CHECK_INTERVAL_MS: u64 = 50;
 /// After a local pause this long, the node observes a full timeout before it reports a loss.
 const CHECK_GAP_MAX_MS: u64 = 500;
@@ -51,6 +56,28 @@ impl Membership {
 
     pub fn watch_quorum(&self) -> watch::Receiver<Option<SystemTime>> {
         self.inner.no_quorum.subscribe()
+    }
+
+    /// Whether one more failure would lose the quorum. `None` also once it is lost.
+    #[doc(hidden)]
+    pub fn quorum_risk(&self) -> Option<QuorumRisk> {
+        let status = self.status();
+        if status.no_quorum_since.is_some() {
+            return None;
+        }
+        let absent = self.absent_members();
+        // A process drains before a clean stop.
+        let drained = status.state.nodes.iter().filter(|(id, node)| self.inner.drains.last_of(**id) > node.incarnation);
+        let restarting = drained.map(|(id, _)| *id).filter(|id| !absent.contains(id)).collect();
+        quorum_risk(&status.state, &status.voters, &restarting)
+    }
+
+    pub(super) fn has_recent_quorum(&self) -> bool {
+        self.inner.quorum.age_ms() <= ACKNOWLEDGED_MS
+    }
+
+    pub(super) fn absent_members(&self) -> BTreeSet<NodeId> {
+        self.inner.outages.lock().absent(self.now_ms())
     }
 
     pub(super) async fn monitor_quorum(self) {

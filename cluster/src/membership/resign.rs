@@ -11,8 +11,6 @@ use super::Membership;
 use crate::detector::CHECK_INTERVAL_MS;
 use crate::state::Status;
 
-/// An acknowledgement that is this recent shows that the majority is running.
-const ACKNOWLEDGED_MS: u64 = 300;
 /// The leader resumes if no election has started by then.
 const SILENCE: Duration = Duration::from_secs(2);
 /// The time after resigning in which this node neither stands for election nor resigns again.
@@ -23,7 +21,7 @@ impl Membership {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         loop {
             ticks.tick().await;
-            if self.is_leader() && self.inner.quorum.age_ms() <= ACKNOWLEDGED_MS && self.has_fit_successor() {
+            if self.is_leader() && self.has_recent_quorum() && self.has_fit_successor() {
                 tracing::warn!("this leader is unfit and resigns");
                 self.resign().await;
             }

@@ -121,6 +121,7 @@ impl Membership {
             is_abstaining: false.into(),
             is_retiring: false.into(),
             leaving: Mutex::default(),
+            outages: Mutex::default(),
             drains,
             undrained_at: 0.into(),
             is_starting: watch::Sender::new(false),

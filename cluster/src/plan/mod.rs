@@ -1,6 +1,7 @@
 //! Pure. Plans slot moves and the voter set. A plan depends only on the state, so every node would compute the same one; the leader commits
 //! its plan to the log. A slot has a single owner, so zones only balance shares here. In `voters` they spread the votes.
 
+mod outages;
 mod quota;
 mod score;
 mod voters;
@@ -14,7 +15,8 @@ use crate::ring::NodeId;
 use crate::state::{State, Status};
 
 pub use crate::compat::aliases::plan::*;
-pub use voters::{VOTERS_MAX, voters};
+pub use outages::{ABSENCE_MS, Outages};
+pub use voters::{QuorumRisk, VOTERS_MAX, quorum_risk, voters, voters_without_absent};
 
 /// The default limit on concurrent slot moves, for each 256 slots of a cluster.
 pub const MOVES_IN_FLIGHT_MAX: usize = 4;

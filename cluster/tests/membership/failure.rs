@@ -120,7 +120,7 @@ async fn five_nodes_survive_two_consecutive_leader_failures() {
             .await;
     }
     cluster.settle().await;
-    assert!(cluster.all_agree(|status| status.voters.len() == 5), "only a removal shrinks the voters");
+    assert!(cluster.all_agree(|status| status.voters.len() == 5), "a voter that has just failed keeps its vote");
 }
 
 #[tokio::test(start_paused = true)]

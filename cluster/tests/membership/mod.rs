@@ -12,6 +12,7 @@ mod member;
 mod quiet;
 mod random_faults;
 mod releases;
+mod replacement;
 mod scaling;
 mod sick_network;
 mod single_node;

@@ -8,7 +8,7 @@ use crate::membership::fixture::TestCluster;
 const NAMES: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
 
 /// Hands over the node's slots, if the running nodes are a majority, and stops it.
-async fn stop(cluster: &mut TestCluster, name: &str) {
+pub async fn stop(cluster: &mut TestCluster, name: &str) {
     let node = cluster.nodes[name].clone();
     if node.drain(node.node()).await.is_ok() {
         cluster.settle().await;

@@ -1,5 +1,6 @@
 //! Tests of the replicated state, the planner and their stored formats.
 
+mod absence;
 mod golden;
 mod invites;
 mod plan;

@@ -7,12 +7,12 @@ use cluster::{Command, NodeId, Spec};
 
 use crate::ring::{TestLog, spec};
 
-fn set(ids: impl IntoIterator<Item = NodeId>) -> BTreeSet<NodeId> {
+pub fn set(ids: impl IntoIterator<Item = NodeId>) -> BTreeSet<NodeId> {
     ids.into_iter().collect()
 }
 
 /// Returns a log with `count` active nodes, assigned to the zones in rotation, and their IDs.
-fn nodes(count: usize, zones: &[&str]) -> (TestLog, Vec<NodeId>) {
+pub fn nodes(count: usize, zones: &[&str]) -> (TestLog, Vec<NodeId>) {
     let mut log = TestLog::founded(8);
     for n in 1..count {
         log.add_node(Spec { zone: zones[n % zones.len()].into(), ..spec(&format!("n{n}:1")) });

@@ -126,6 +126,8 @@ pub fn add_health_checks(member: &Arc<Member>, health: &Health) {
         Some(node) => Err(format!("node {} has a release that this one cannot run beside; upgrade or remove it", node.0)),
         None => Ok(()),
     });
+    let membership = member.membership().clone();
+    health.note_while("quorum", move || membership.quorum_risk().map_or(Ok(()), |risk| Err(risk.to_string())));
     health.note_while("group", move || match quorum.membership().no_quorum_since() {
         Some(since) => Err(format!(
             "no quorum since {}: this node keeps serving its slots, but none can move until a majority of voters is reachable",
