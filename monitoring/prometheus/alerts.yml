@@ -76,6 +76,15 @@ groups:
           summary: "the cluster has no quorum, so rooms cannot fail over"
           runbook: docs/runbooks/HubbubNoQuorum.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNoQuorum"
+      - alert: HubbubQuorumAtRisk
+        expr: |-
+          max by (installation) (hubbub_health_failing{check="quorum"}) > 0
+        for: 5m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "one more failure would lose the quorum; start the voters that are down, or replace them and run hubbub cluster remove ID"
+          runbook: docs/runbooks/HubbubQuorumAtRisk.md
+          runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubQuorumAtRisk"
       - alert: HubbubCanaryLost
         expr: |-
           sum by (installation, instance, to) (increase(hubbub_canary_lost_total[5m])) > 2.5
@@ -330,11 +339,11 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubFileErrors"
       - alert: HubbubJobsFailing
         expr: |-
-          sum by (installation, queue) ((hubbub_jobs_failures_total and on (installation, instance) time() - process_start_time_seconds < 70 * 60) or increase(hubbub_jobs_failures_total[70m])) > 0
+          sum by (installation, queue) ((hubbub_jobs_persistent_failures_total and on (installation, instance) time() - process_start_time_seconds < 70 * 60) or increase(hubbub_jobs_persistent_failures_total[70m])) > 0
         for: 3m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "jobs in the queue {{ $labels.queue }} have failed"
+          summary: "jobs in the queue {{ $labels.queue }} keep failing"
           runbook: docs/runbooks/HubbubJobsFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubJobsFailing"
       - alert: HubbubJobsBehind

@@ -169,6 +169,25 @@ tests:
     promql_expr_test:
       - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubNoQuorum\", severity=\"page\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubNoQuorum\", severity=\"page\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
       - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
+  - name: "HubbubQuorumAtRisk, ticket"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_health_failing{installation=\"broken\", check=\"quorum\", instance=\"a\"}","values":"1x20"}
+      - {"series":"hubbub_health_failing{installation=\"broken\", check=\"quorum\", instance=\"b\"}","values":"0x20"}
+      - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_health_failing{check=\"quorum\", instance=\"a\"}","values":"1x20"}
+      - {"series":"hubbub_health_failing{check=\"quorum\", instance=\"b\"}","values":"0x20"}
+      - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_health_failing{installation=\"healthy\", check=\"quorum\", instance=\"a\"}","values":"0x7 1x2 0x10"}
+      - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubQuorumAtRisk\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubQuorumAtRisk\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
   - name: "HubbubCanaryLost, page"
     interval: 1m
     input_series:
@@ -676,13 +695,14 @@ tests:
   - name: "HubbubJobsFailing, ticket"
     interval: 1m
     input_series:
-      - {"series":"hubbub_jobs_failures_total{installation=\"broken\", instance=\"a\", queue=\"erasures\"}","values":"0x5 1x15"}
+      - {"series":"hubbub_jobs_persistent_failures_total{installation=\"broken\", instance=\"a\", queue=\"erasures\"}","values":"0x5 1x15"}
       - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_jobs_failures_total{instance=\"a\", queue=\"erasures\"}","values":"0x5 1x15"}
+      - {"series":"hubbub_jobs_persistent_failures_total{instance=\"a\", queue=\"erasures\"}","values":"0x5 1x15"}
       - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_jobs_failures_total{installation=\"healthy\", instance=\"a\", queue=\"erasures\"}","values":"0x5 1x80"}
+      - {"series":"hubbub_jobs_failures_total{installation=\"healthy\", instance=\"a\", queue=\"erasures\"}","values":"0x5 11x65 300x15"}
+      - {"series":"hubbub_jobs_persistent_failures_total{installation=\"healthy\", instance=\"a\", queue=\"erasures\"}","values":"0x5 1x80"}
       - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}

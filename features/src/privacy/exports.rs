@@ -185,6 +185,7 @@ impl Handler for Exports {
             Err(error) if job.attempt + 1 < ATTEMPTS => return Err(error),
             Err(error) => {
                 tracing::error!(user = %request.user, error = format!("{error:#}"), "data export failed");
+                self.queue.persistent_failures().increment(1);
                 self.update(request, |row| ExportRow { state: ExportState::Failed, ..row }).await?;
             }
         }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use metrics::{Counter, counter};
 use schema::future::boxed;
 use schema::record::{JobIndex, JobRow, Record};
 use schema::{JobId, SlotId};
@@ -42,6 +43,14 @@ impl Queue {
     /// False if another node runs the jobs of this pinned queue.
     pub(crate) fn is_served(&self) -> bool {
         !self.is_pinned || self.host.serves(PINNED_SLOT)
+    }
+
+    /// Raises the operator's alert. The runner counts a job that keeps failing; a handler that gives up earlier may count it itself.
+    pub(crate) fn persistent_failures(&self) -> Counter {
+        counter!(
+            description: "Failed attempts of jobs that have been failing for 17 minutes, and data exports that failed for good.",
+            "hubbub_jobs_persistent_failures_total", "queue" => self.name
+        )
     }
 
     /// Deletes the jobs of a pinned queue whose payload matches. A job that is running is not stopped, and may be retried.

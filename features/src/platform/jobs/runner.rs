@@ -18,8 +18,8 @@ use super::{Handler, Job, Queue};
 use crate::platform::retry::catch_panic;
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(3_600));
-/// Their delays add up to 17 minutes, which outlasts a limit per minute and the usual greylisting.
-const DEFERRALS_MAX: u32 = 10;
+/// Their delays add up to 17 minutes, which outlasts a short outage, a limit per minute and the usual greylisting.
+const ORDINARY_RETRIES: u32 = 10;
 
 /// A handler's error when the named service asks to try later. Unlike after [`Queue::reschedule`], the job keeps its id.
 #[derive(Debug)]
@@ -31,9 +31,13 @@ impl fmt::Display for Deferred {
     }
 }
 
-/// Ordinary throttling must not raise the operator's alert, but a job that stays deferred must.
+/// Ordinary throttling is no failure, but a job that stays deferred has failed.
 fn counts_as_failure(error: &anyhow::Error, earlier_attempts: u32) -> bool {
-    !error.is::<Deferred>() || earlier_attempts >= DEFERRALS_MAX
+    !error.is::<Deferred>() || is_persistent(earlier_attempts)
+}
+
+fn is_persistent(earlier_attempts: u32) -> bool {
+    earlier_attempts >= ORDINARY_RETRIES
 }
 
 /// Attempts that have run and whose rows are still stored. The slot's next owner repeats them.
@@ -56,6 +60,7 @@ pub(super) struct Runner {
     /// Enforces [`Handler::concurrency`], in order of arrival.
     turns: Semaphore,
     failures: Counter,
+    persistent_failures: Counter,
 }
 
 impl Runner {
@@ -63,7 +68,8 @@ impl Runner {
         let failures =
             counter!(description: "Job attempts that failed and will be retried.", "hubbub_jobs_failures_total", "queue" => queue.name);
         let turns = Semaphore::new(handler.concurrency().clamp(1, Semaphore::MAX_PERMITS));
-        Self { queue, handler: Box::new(handler), turns, failures }
+        let persistent_failures = queue.persistent_failures();
+        Self { queue, handler: Box::new(handler), turns, failures, persistent_failures }
     }
 
     pub fn lag(&self) -> Gauge {
@@ -96,6 +102,7 @@ impl Runner {
         if counts_as_failure(&error, row.attempt) {
             tracing::warn!(queue, job = %row.id, retry_in_s = delay.as_secs(), error = format!("{error:#}"), "job failed");
             self.failures.increment(1);
+            self.persistent_failures.increment(is_persistent(row.attempt).into());
         }
         let due = self.queue.now().max(row.due) + delay.as_millis() as u64;
         self.queue.insert(JobRow { due, attempt: row.attempt.saturating_add(1), ..row.clone() }).await
@@ -113,9 +120,16 @@ mod tests {
     use crate::mail::SendError;
 
     #[test]
+    fn failure_is_persistent_after_17_minutes_of_retries() {
+        let waited: Duration = (0..).take_while(|attempt| !is_persistent(*attempt)).map(|attempt| BACKOFF.delay(attempt)).sum();
+        assert_eq!(waited.as_secs() / 60, 17);
+    }
+
+    #[test]
     fn deferred_mail_counts_as_a_failure_only_if_it_stays_deferred() {
-        let counts =
-            |failed: SendError| [0, DEFERRALS_MAX - 1, DEFERRALS_MAX].map(|earlier| counts_as_failure(&failed.to_job_error(), earlier));
+        let counts = |failed: SendError| {
+            [0, ORDINARY_RETRIES - 1, ORDINARY_RETRIES].map(|earlier| counts_as_failure(&failed.to_job_error(), earlier))
+        };
         assert_eq!(counts(SendError::Deferred), [false, false, true]);
         assert_eq!(counts(SendError::Unreachable), [true; 3]);
         assert_eq!(counts(SendError::Misconfigured(schema::ErrorCode::Unavailable.into())), [true; 3]);
