@@ -132,7 +132,11 @@ fn compare_exits_with_99_for_a_regression_above_the_limit() {
     let page = folder.path().join("page.html");
     let sides = ["compare", path_str(&first), path_str(&first), "--html", path_str(&page), "--with", path_str(&second), path_str(&second)];
     assert_eq!(bench(&sides).status.code(), Some(0));
-    assert!(std::fs::read_to_string(page).unwrap().contains("results are worse"));
+    assert!(std::fs::read_to_string(&page).unwrap().contains("results are worse"));
+    for (max_percent, banner) in [("10", "<header class=\"red\">"), ("300", "<header>")] {
+        bench(&["compare", path_str(&first), path_str(&second), "--max-regression", max_percent, "--html", path_str(&page)]);
+        assert!(std::fs::read_to_string(&page).unwrap().contains(banner), "{max_percent}");
+    }
 }
 
 #[test]
@@ -181,12 +185,15 @@ fn check_exits_with_1_for_a_violation() {
 }
 
 #[test]
-fn record_rejects_a_log_without_supported_requests() {
+fn record_rejects_a_log_without_supported_requests_or_readable_times() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("access.log");
     std::fs::write(&file, "nonsense\n").unwrap();
     let (code, stderr) = code_and_stderr(&["record", path_str(&file)]);
     assert!(code == Some(1) && stderr.contains("none of the 1 lines is a supported request"), "{stderr}");
+    std::fs::write(&file, b"10.0.0.1 - - [yesterday] \"POST /v1/rooms/1/messages HTTP/1.1\" 200 1 \"-\" \"\xff\"\n").unwrap();
+    let (code, stderr) = code_and_stderr(&["record", path_str(&file)]);
+    assert!(code == Some(1) && stderr.contains("line 1 has the unreadable time") && stderr.contains("ISO 8601"), "{stderr}");
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn the_scenario_in_the_manual_gates_on_its_thresholds() {
     assert_eq!(code, 0, "{text}");
     assert_eq!(report.unwrap().thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>(), [Some(true); 3]);
     let (code, text, _) = run("0.001");
-    assert!([98, 99].contains(&code) && text.contains("MISSED"), "{code}: {text}");
+    assert!([98, 99].contains(&code) && text.contains("\nTHRESHOLD MISSED") && !text.contains("GREEN"), "{code}: {text}");
 }
 
 #[test]

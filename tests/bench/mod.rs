@@ -17,6 +17,7 @@ use loadtest::report::{Offending, RunReport, Verdict};
 use loadtest::run::{self, MonitoredNode, Options, RemoteWorkers, RunEvent, WorkerKind, WorkerOptions};
 use loadtest::scenario::Scenario;
 use proxy::{InjectedBug, Proxy};
+use rustix::process::Signal;
 
 const SCENARIO: &str = r#"
 name = "small"
@@ -210,6 +211,36 @@ async fn every_injected_bug_fails_the_run_and_names_the_message() {
         assert!(violations.iter().any(|it| it.kind == kind && it.what.contains(&expected)), "{bug:?} with {expected}: {violations:#?}");
     });
     futures_util::future::join_all(runs).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn run_whose_node_hangs_and_dies_keeps_its_counts_and_judges_no_threshold() {
+    let folder = tempfile::tempdir().unwrap();
+    let process = start(folder.path()).await;
+    let pid = process.pid();
+    let mut options = Options { hiring: thread_workers(2), ..Options::new("run", process.target().node) };
+    options.nodes = vec![MonitoredNode::started(process).await];
+    let threshold = "[[threshold]]\nof = \"post.intended.p95_ms\"\nat_most = 3600000\n";
+    let scenario = Scenario::read(&format!("{}{threshold}", SCENARIO.replace("\"2s\"", "\"1h\""))).unwrap();
+    // The node hangs once it has acknowledged a post, and dies once a backlog has built up.
+    let signals = std::sync::Mutex::new(vec![Signal::KILL, Signal::STOP]);
+    let on_event = |event: RunEvent| {
+        let RunEvent::Second(second) = event else { return };
+        let mut signals = signals.lock().unwrap();
+        let is_due = if signals.len() == 2 { second.0.actions.contains_key("post") } else { second.0.unanswered >= 40 };
+        if let Some(signal) = signals.pop_if(|_| is_due) {
+            process::signal(pid, signal).unwrap();
+        }
+    };
+    let report = run::run(&scenario, &options, &on_event).await.unwrap();
+    let integrity = &report.integrity;
+    assert!(integrity.unfinished.as_ref().is_some_and(|reason| reason.contains("the node exited")), "{integrity:#?}");
+    assert!(integrity.acked > 0 && integrity.unknown >= 20 && integrity.delivered > 0, "{integrity:#?}");
+    assert_eq!(integrity.asked, integrity.acked + integrity.refused + integrity.unknown);
+    assert_eq!((report.exit_code, report.thresholds[0].met), (1, None));
+    let post = report.action("post").unwrap();
+    assert!(post.done < post.count, "{post:?}");
+    assert_eq!(post.from_intended.as_ref().unwrap().count, post.count, "every post has a latency");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

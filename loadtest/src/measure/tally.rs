@@ -103,7 +103,7 @@ impl ActionStats {
     }
 
     fn is_empty(&self) -> bool {
-        self.begun + self.done + self.refused + self.put_off == 0
+        self.begun + self.done + self.refused + self.put_off == 0 && self.from_intended.is_empty()
     }
 }
 

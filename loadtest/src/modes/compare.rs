@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 
 use super::{output, report};
-use crate::report::compare::{Change, compare, has_one_factor};
+use crate::report::compare::{Change, Comparison, compare, has_one_factor};
 use crate::report::{RunReport, Verdict, html, judge};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -37,18 +37,24 @@ pub fn compare_reports(options: &Options) -> Result<u8> {
     let second = read(second)?;
     let comparison = compare(&first, &second);
     output::print(&comparison.to_string());
+    let result = judge_comparison(&comparison, &first, &second, options.worse_max);
     if let Some(file) = &options.html {
-        output::write(file, html::comparison(&comparison, &first, &second).as_bytes())?;
+        let exit_code = result.as_ref().map_or(Some(judge::RED), |code| options.worse_max.is_some().then_some(*code));
+        output::write(file, html::comparison_with(&comparison, &first, &second, exit_code).as_bytes())?;
     }
+    result
+}
+
+fn judge_comparison(comparison: &Comparison, first: &[RunReport], second: &[RunReport], max_percent: Option<f64>) -> Result<u8> {
     ensure!(!comparison.rows.is_empty(), "the reports have no result in common");
-    let Some(max_percent) = options.worse_max else { return Ok(judge::GREEN) };
-    ensure!(first.iter().chain(&second).all(|run| run.stopped_s.is_none()), "--max-regression cannot judge a run that was interrupted");
-    ensure!(has_one_factor(&first, &second), "--max-regression cannot judge runs with different factors of slow time");
+    let Some(max_percent) = max_percent else { return Ok(judge::GREEN) };
+    ensure!(first.iter().chain(second).all(|run| run.stopped_s.is_none()), "--max-regression cannot judge a run that was interrupted");
+    ensure!(has_one_factor(first, second), "--max-regression cannot judge runs with different factors of slow time");
     let has_regression = comparison.rows.iter().any(|row| row.change == Change::Worse && row.change_percent().abs() > max_percent);
     if has_regression {
         return Ok(judge::THRESHOLD_MISSED);
     }
-    ensure!(first.iter().chain(&second).all(|run| run.verdict == Verdict::Green), "--max-regression cannot judge a run that failed");
+    ensure!(first.iter().chain(second).all(|run| run.verdict == Verdict::Green), "--max-regression cannot judge a run that failed");
     let is_conclusive = comparison.rows.iter().any(|row| row.change != Change::Unknown);
     ensure!(is_conclusive, "--max-regression found no conclusive result; use longer runs, or four on each side");
     Ok(judge::GREEN)

@@ -30,7 +30,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand, value_parser};
+use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::elasticity;
 use crate::process::runtime;
@@ -40,16 +40,17 @@ use benchmark::{BenchmarkCommand, blocking, interruptible};
 
 /// Load test Hubbub and verify every delivery. The default command is `quick`.
 ///
-/// Exit codes: 0 if every acknowledged message reached its recipients once and in order; 1 if not, or if the run failed or has no
-/// result; 99 if a scenario threshold was missed; 98 if a latency threshold was missed while the harness itself was too slow.
+/// Exit codes: 0 if every acknowledged message reached its recipients once and in order, and every threshold was met; 1 if an integrity
+/// check failed, or the run did not finish or has no result; 99 if a threshold was missed; 98 if a latency threshold was missed while the
+/// harness itself was too slow.
 #[derive(Parser)]
 #[command(name = "hubbub-bench", version, about)]
 pub struct Arguments {
     #[command(subcommand)]
     mode: Option<Mode>,
-    /// Slow the clocks of the harness and of the nodes that it starts by this factor, so that each core acts as that many; requires Linux
-    /// and a C compiler
-    #[arg(long, global = true, default_value_t = 1, value_name = "FACTOR", value_parser = value_parser!(u32).range(1..=100))]
+    /// Slow the clocks of the harness and of the nodes that it starts by this factor, a whole number from 1 to 100, so that each core acts
+    /// as that many; requires Linux and a C compiler
+    #[arg(long, global = true, default_value_t = 1, value_name = "FACTOR", value_parser = slow_time::parse_factor)]
     slow_time: u32,
 }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 
 use crate::report::file::ReportFile;
-use crate::report::{Verdict, html, judge, screen, slow_time, summary};
+use crate::report::{html, screen, slow_time, summary};
 use crate::scenario::Scenario;
 
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -114,19 +114,18 @@ impl Options {
         if !report.run.figures.iter().any(slow_time::is_condition) {
             report.run.figures.extend(crate::slow_time::all_figures());
         }
+        // Another stage than the one that was judged may have saturated the machine.
+        report.run.certify();
         let report @ ReportFile { run, diagnosis } = &report;
         print(&if self.is_brief { summary::summary_with(run, diagnosis) } else { screen::screen_with(run, diagnosis) });
         if let Some(file) = &self.json {
-            write_json(file, report)?;
+            write(file, &report.to_json()?)?;
         }
         if let Some(file) = self.html_path() {
             write(&file, html::page_with(run, diagnosis).as_bytes())?;
             print(&format!("HTML report: {}\n", file.display()));
         } else if self.is_brief {
             print("Full results:  hubbub-bench quick --html FILE\n");
-        }
-        if run.verdict == Verdict::Green && run.exit_code == judge::RED {
-            eprintln!("hubbub-bench: the run has no result; it may have been too short or interrupted");
         }
         Ok(run.exit_code)
     }

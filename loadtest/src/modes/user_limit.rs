@@ -170,7 +170,8 @@ pub async fn connect<'a>(
     match session.sample(ready(()), connecting).await {
         (Err(error), nodes) if error.is::<ConnectStalled>() => {
             let phases = vec![Phase { to_s: connecting_since.elapsed().as_secs_f64(), ..Phase::default() }];
-            let cause = Diagnosis::new(&RunReport { phases, ..RunReport::default() }, nodes, Vec::new()).cause(0.0);
+            let run = RunReport { phases, ..RunReport::default() };
+            let cause = Diagnosis::new(&run, nodes, Vec::new()).cause(&run, 0.0);
             Ok(Err(format!("connections were refused ({error}). {cause}")))
         }
         (connected, _) => connected.map(Ok),
@@ -186,7 +187,6 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
     let load = session.sample(ready(()), connected.load());
     let ((loaded, nodes), before, after) = CpuSnapshot::around(options.group.as_deref(), &scenario.phase, load).await;
     drop(limit);
-    let conditions = measurement.figures();
     drop(measurement);
     let machine_percent = after.machine_percent_since(&before);
     let loaded = loaded?;
@@ -197,11 +197,8 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
         run.figures.extend(after.figures_since(&before));
         run.figures.push(generator);
     }
-    run.figures.extend(conditions);
-    // A checkpoint counts only the rooms whose history it read.
-    run.integrity.rooms = scenario.rooms.iter().map(|rooms| u64::from(rooms.count)).sum();
     let diagnosis = Diagnosis::new(&run, nodes, session.warnings.clone());
-    let failure = failure_reason(&run, scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(machine_percent)));
+    let failure = failure_reason(&run, scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(&run, machine_percent)));
     Ok(Trial { users, failure, report: Some(ReportFile { run, diagnosis }) })
 }
 

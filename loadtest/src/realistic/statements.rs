@@ -19,6 +19,7 @@ use crate::cluster::{ClusterSpec, Database, LocalCluster};
 use crate::process::{self, Process};
 use crate::report::Figure;
 use crate::report::file::Benchmark;
+use crate::report::screen::counted;
 use crate::report::table::Table;
 use crate::run::{self, Connected, Prepared};
 use crate::scenario::{Scenario, Span};
@@ -94,7 +95,7 @@ pub async fn count_statements(options: &ClusterOptions) -> Result<StatementRepor
     process::raise_open_files();
     let workload = Workload::new(options.users, options.duration)?;
     let folder = tempfile::tempdir()?;
-    let progress = Progress::start(format!("{} nodes", options.nodes));
+    let progress = Progress::start(counted(options.nodes, "node"));
     progress.stage("creating the keyspace and starting the nodes");
     let (cluster, trust) = start(options, folder.path()).await?;
     match measure(options, &cluster, trust, workload, &progress).await {
@@ -200,7 +201,8 @@ impl Benchmark for StatementReport {
 impl fmt::Display for StatementReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { nodes, users, posts, load_s, deliver_p99_ms, evidence: Evidence { indexed, pushes, webhooks, .. }, .. } = self;
-        writeln!(f, "{nodes} nodes, {users} users, {posts} posts in {load_s:.0} s; features: {}", variant::name(&self.features))?;
+        let nodes = counted(nodes, "node");
+        writeln!(f, "{nodes}, {users} users, {posts} posts in {load_s:.0} s; features: {}", variant::name(&self.features))?;
         let table = Table::of([("per post", self.per_post), ("idle, per second", self.idle_per_second), ("total", self.total)])
             .text("statements", |(name, _)| name)
             .number("conditional", |(_, counts)| counts.conditional)

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::table::Table;
-use super::{RunReport, judge};
+use super::{RunReport, judge, slow_time};
 use crate::measure::Samples;
 
 pub const STORE_MS_MAX: f64 = 50.0;
@@ -133,6 +133,12 @@ fn onset(resource: Resource, samples: impl Iterator<Item = (f64, Option<String>)
         .find_map(|i| Some(Saturation { resource, at_s: samples[i].0.round(), evidence: samples[i].1.clone()? }))
 }
 
+/// Describes the real machine if it was saturated in slow time. The nodes' metrics are in virtual time, and may not show that.
+fn real_machine(report: &RunReport) -> Option<String> {
+    let seconds = slow_time::saturated_s(&report.figures);
+    (seconds > 0.0).then(|| format!("the real machine behind slow time, for {seconds} s"))
+}
+
 impl Diagnosis {
     pub fn new(report: &RunReport, mut nodes: Vec<NodeMetrics>, mut warnings: Vec<String>) -> Self {
         // The audit that follows the phases is not part of the load.
@@ -153,9 +159,10 @@ impl Diagnosis {
     }
 
     /// The conclusion and the warnings, one sentence each.
-    pub fn findings(&self) -> Vec<String> {
+    pub fn findings(&self, report: &RunReport) -> Vec<String> {
         let labels = std::iter::once("First to saturate").chain(std::iter::repeat("Then"));
         let mut lines: Vec<_> = labels.zip(&self.saturated).map(|(label, it)| format!("{label}: {it}.")).collect();
+        lines.extend(real_machine(report).map(|machine| format!("Saturated: {machine}.")));
         if lines.is_empty() && !self.nodes.is_empty() {
             let is_conclusive = self.nodes.iter().all(|node| node.samples.len() >= SUSTAINED);
             lines.push(
@@ -167,8 +174,9 @@ impl Diagnosis {
     }
 
     /// Names the resources behind a failed step. `machine_percent` is the use of all cores of the generator's machine.
-    pub fn cause(&self, machine_percent: f64) -> String {
+    pub fn cause(&self, report: &RunReport, machine_percent: f64) -> String {
         let mut causes: Vec<_> = self.saturated.iter().map(Saturation::to_string).collect();
+        causes.extend(real_machine(report));
         if machine_percent >= USED_PERCENT_MAX {
             causes.push(format!("the CPU of the generator's machine, including any nodes on it ({machine_percent:.0} % of all cores)"));
         }

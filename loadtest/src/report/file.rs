@@ -33,6 +33,18 @@ impl ReportFile {
         }
         serde_json::from_value(value)
     }
+
+    pub fn to_json(&self) -> serde_json::Result<Vec<u8>> {
+        if self.run.integrity.unfinished.is_none() {
+            return serde_json::to_vec_pretty(self);
+        }
+        // Releases up to 0.5.0 judged an unfinished run, so programs expect the key there.
+        let mut value = serde_json::to_value(self)?;
+        for threshold in value["thresholds"].as_array_mut().into_iter().flatten() {
+            threshold["met"] = Value::Null;
+        }
+        serde_json::to_vec_pretty(&value)
+    }
 }
 
 /// The results of a benchmark that is not a single run of a scenario.
@@ -103,6 +115,17 @@ mod tests {
     use crate::load::{Measurement, Report};
     use crate::report::compare::{Change, compare};
     use crate::report::{html, screen};
+
+    #[test]
+    fn only_the_thresholds_of_an_unfinished_run_are_null() {
+        for (unfinished, met) in [(None, None), (Some("the node hangs".to_owned()), Some(&Value::Null))] {
+            let mut run = RunReport { thresholds: vec![Default::default()], ..RunReport::default() };
+            run.integrity.unfinished = unfinished;
+            let json = ReportFile::from(&run).to_json().unwrap();
+            assert_eq!(serde_json::from_slice::<Value>(&json).unwrap()["thresholds"][0].get("met"), met);
+            assert_eq!(ReportFile::parse(&json).unwrap().run, run);
+        }
+    }
 
     #[test]
     fn benchmark_reports_keep_their_released_fields_and_can_be_rendered_and_compared() {

@@ -1,5 +1,6 @@
 //! Pure. Computes each subcommand's headline results from a report.
 
+use super::screen::counted;
 use super::{Figure, Latency, Moment, RunReport};
 use crate::measure::Samples;
 
@@ -45,9 +46,9 @@ pub fn user_memory(report: &RunReport) -> Vec<Figure> {
     let after = idle.nodes.iter().map(|node| node.memory_bytes).sum::<u64>();
     let users = idle.connections.max(1);
     let mebibytes = |bytes: u64| bytes as f64 / 1_048_576.0;
-    let nodes = report.server.nodes.len();
+    let nodes = counted(report.server.nodes.len(), "node");
     let detail = format!(
-        "user-space memory for {users} idle connections: {nodes} nodes used {:.1} MiB before and {:.1} MiB after",
+        "user-space memory for {users} idle connections: {nodes} used {:.1} MiB before and {:.1} MiB after",
         mebibytes(before),
         mebibytes(after)
     );

@@ -1,7 +1,7 @@
 //! Pure. Evaluates a report: whether its latencies are certified, which thresholds it meets, and the exit code.
 
-use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict};
-use crate::measure::{ActionKind, VIEWER_ACTIONS};
+use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict, slow_time};
+use crate::measure::{ActionKind, Latencies, VIEWER_ACTIONS};
 use crate::scenario::{self, PERSONA_ACTIONS};
 
 pub use crate::compat::aliases::report_judge::*;
@@ -62,22 +62,34 @@ impl Metric {
 
     /// Returns `None` if the action has no samples.
     pub fn value(&self, actions: &[Action]) -> Option<f64> {
-        let find_action = |kind: ActionKind| actions.iter().find(|action| action.name == kind.text());
         match self {
-            Self::PerSecond(kind) => Some(find_action(*kind)?.per_second),
-            Self::Latency { deed: kind, from_intended, at: statistic } => {
-                let action = find_action(*kind)?;
-                let latency = if *from_intended { &action.from_intended } else { &action.from_actual };
-                Some(statistic.ms(latency.as_ref()?))
-            }
+            Self::PerSecond(kind) => Some(find_action(actions, *kind)?.per_second),
+            Self::Latency { at: statistic, .. } => Some(statistic.ms(self.latency(actions)?)),
         }
+    }
+
+    fn latency<'a>(&self, actions: &'a [Action]) -> Option<&'a Latency> {
+        let Self::Latency { deed: kind, from_intended, .. } = self else { return None };
+        let action = find_action(actions, *kind)?;
+        if *from_intended { action.from_intended.as_ref() } else { action.from_actual.as_ref() }
+    }
+}
+
+fn find_action(actions: &[Action], kind: ActionKind) -> Option<&Action> {
+    actions.iter().find(|action| action.name == kind.text())
+}
+
+impl Latency {
+    /// The released format has no field for it. `None` if the histogram is damaged.
+    pub(crate) fn p95_us(&self) -> Option<u64> {
+        Some(Latencies::from_hdr(&self.hdr)?.at(0.95))
     }
 }
 
 fn unknown_metric(text: &str) -> String {
     let kinds: Vec<_> = ActionKind::ALL.iter().map(|kind| kind.text()).chain(VIEWER_ACTIONS).collect();
     format!(
-        "unknown metric `{text}`; use <action>.<intended|actual>.<p50|p90|p99|p999|max|mean>_ms, <action>.per_second or \
+        "unknown metric `{text}`; use <action>.<intended|actual>.<p50|p90|p95|p99|p999|max|mean>_ms, <action>.per_second or \
          <action|all>.<error|refused>_percent; actions are {}",
         kinds.join(", ")
     )
@@ -90,6 +102,11 @@ pub(crate) fn measure(name: &str, actions: &[Action]) -> Result<Option<f64>, Str
         let action = actions.iter().find(|action| action.name == subject);
         let renamed = action.map(|action| Action { name: "deliver".to_owned(), ..action.clone() });
         return measure(&format!("deliver.{statistic}"), renamed.as_slice()).map_err(|_| unknown_metric(name));
+    }
+    // `Statistic` is released and cannot gain a variant.
+    if let Some(latency) = name.strip_suffix(".p95_ms") {
+        let metric = Metric::parse(&format!("{latency}.p99_ms")).map_err(|_| unknown_metric(name))?;
+        return Ok(metric.latency(actions).and_then(Latency::p95_us).map(|us| us as f64 / 1000.0));
     }
     let Some((subject, rate @ ("error_percent" | "refused_percent"))) = name.split_once('.') else {
         return Ok(Metric::parse(name)?.value(actions));
@@ -153,6 +170,11 @@ fn is_latency(metric: &str) -> bool {
     metric.ends_with("_ms")
 }
 
+pub(super) fn describe(Threshold { name, bound, found, .. }: &Threshold) -> String {
+    let value = found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {value:.2}"));
+    format!("{name} {value} (threshold {bound})")
+}
+
 /// Returns why a phase failed, if it did: the thresholds that it missed, its errors, and whether the harness may be the cause.
 pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<String> {
     let mut missed = thresholds(limits, &phase.actions, true);
@@ -160,10 +182,6 @@ pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<S
     if missed.is_empty() {
         return None;
     }
-    let describe = |Threshold { name, bound, found, .. }: &Threshold| {
-        let value = found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {value:.2}"));
-        format!("{name} {value} (threshold {bound})")
-    };
     let mut reasons: Vec<_> = missed.iter().map(describe).collect();
     let with_errors = phase.actions.iter().filter(|action| action.refused + action.put_off > 0);
     reasons.extend(with_errors.map(|action| format!("{}: {} refused, {} retried", action.name, action.refused, action.put_off)));
@@ -193,32 +211,54 @@ pub fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Op
 impl Integrity {
     /// `is_history_clean` is the history checker's result, and true if it did not run.
     pub(crate) fn verdict_with(&self, is_history_clean: bool) -> Verdict {
-        let violations = self.lost + self.doubled + self.reordered + self.unauthorised + self.wrong;
         let is_complete = self.delivered == self.due && self.unknown == 0 && self.rooms_audited == self.rooms;
-        if self.unfinished.is_none() && violations == 0 && is_complete && is_history_clean { Verdict::Green } else { Verdict::Red }
+        if self.unfinished.is_none() && self.violations() == 0 && is_complete && is_history_clean { Verdict::Green } else { Verdict::Red }
     }
 }
 
-/// Whether `action` is neither a connect nor a resume, and succeeded at least once.
+/// Whether `action` is neither a connect nor a resume.
 fn is_work(action: &Action) -> bool {
-    action.done > 0 && ![ActionKind::Connect, ActionKind::Resume].iter().any(|kind| kind.text() == action.name)
+    ![ActionKind::Connect, ActionKind::Resume].iter().any(|kind| kind.text() == action.name)
 }
 
 impl RunReport {
     /// Sets the certification, threshold results, verdict and exit code from the measurements.
     pub(crate) fn judge_with(&mut self, limits: &[scenario::Threshold], is_history_clean: bool) {
-        self.generator.rule = CERTIFICATION_RULE.to_owned();
-        self.generator.reasons = self.certification_failures();
-        self.generator.certified = self.generator.reasons.is_empty();
-        self.thresholds = thresholds(limits, &self.actions, self.generator.certified);
-        if self.is_cut_short() {
-            self.thresholds.iter_mut().for_each(|threshold| threshold.met = None);
+        self.certify();
+        if self.integrity.unfinished.is_none() && !self.has_work() {
+            self.integrity.unfinished = Some(self.describe_idleness());
         }
-        if self.integrity.unfinished.is_none() && !self.actions.iter().any(is_work) {
-            self.integrity.unfinished = Some("no action succeeded in a measured phase: none was scheduled, or all were refused".to_owned());
+        self.thresholds = thresholds(limits, &self.actions, self.generator.certified);
+        if !self.judges_thresholds() {
+            self.thresholds.iter_mut().for_each(|threshold| threshold.met = None);
         }
         self.verdict = self.integrity.verdict_with(is_history_clean);
         self.exit_code = self.exit_code();
+    }
+
+    /// Whether any work succeeded in a measured phase.
+    pub(super) fn has_work(&self) -> bool {
+        self.actions.iter().any(|action| is_work(action) && action.done > 0)
+    }
+
+    fn describe_idleness(&self) -> String {
+        let sum = |count: fn(&Action) -> u64| self.actions.iter().filter(|action| is_work(action)).map(count).sum::<u64>();
+        let measured_s = self.measured_s();
+        match (sum(|action| action.count), self.stopped_s) {
+            (0, Some(at_s)) => format!("the run was interrupted after {at_s:.0} s, before any action was measured"),
+            (0, None) => format!(
+                "no post or other action was scheduled in the measured {measured_s:.0} s; raise --load, --duration or the number of users"
+            ),
+            (started, _) => format!(
+                "no action succeeded in the measured {measured_s:.0} s: {started} started, {} refused; check the server's limits and log",
+                sum(|action| action.refused)
+            ),
+        }
+    }
+
+    /// The measurements of an interrupted or unfinished run are incomplete, so they neither meet nor miss a threshold.
+    pub(super) fn judges_thresholds(&self) -> bool {
+        self.stopped_s.is_none() && self.integrity.unfinished.is_none()
     }
 
     /// Whether the run has no result because it was interrupted: the load that its thresholds are about may never have run.
@@ -234,7 +274,8 @@ impl RunReport {
         self.figures = figures;
     }
 
-    fn certification_failures(&self) -> Vec<String> {
+    /// Sets the certification, which also depends on the figures of slow time.
+    pub(crate) fn certify(&mut self) {
         let mut reasons = Vec::new();
         let cpu = self.generator.cpu_percent;
         if cpu > CPU_PERCENT_MAX {
@@ -244,7 +285,12 @@ impl RunReport {
         if lag > LAG_US_MAX {
             reasons.push(format!("1 % of actions were sent more than {:.1} ms late; this machine is overloaded", lag as f64 / 1000.0));
         }
-        reasons
+        if slow_time::saturated_s(&self.figures) > 0.0 {
+            reasons.push("the real machine was saturated; raise --slow-time".to_owned());
+        }
+        self.generator.rule = CERTIFICATION_RULE.to_owned();
+        self.generator.certified = reasons.is_empty();
+        self.generator.reasons = reasons;
     }
 
     fn exit_code(&self) -> u8 {

@@ -119,6 +119,21 @@ fn metric_names_are_parsed_as_documented() {
 }
 
 #[test]
+fn p95_is_read_from_the_histogram() {
+    let mut tally = Tally::default();
+    for n in 1..=100 {
+        tally.record_done(ActionKind::Post, n * 10, n);
+        tally.record_viewer(crate::measure::ViewerAction::Deliver, n * 20, n);
+    }
+    let measured = |name: &str| measure(name, &tally.actions(1.0));
+    let names = ["post.intended.p95_ms", "post.actual.p95_ms", "viewer_deliver.intended.p95_ms", "page.intended.p95_ms"];
+    assert_eq!(names.map(measured), [Some(0.95), Some(0.095), Some(1.9), None].map(Ok::<_, String>));
+    for invalid in ["post.p95_ms", "pots.intended.p95_ms", "all.intended.p95_ms"] {
+        assert!(measured(invalid).unwrap_err().starts_with(&format!("unknown metric `{invalid}`")), "{invalid}");
+    }
+}
+
+#[test]
 fn capacity_is_the_last_step_before_the_first_failure() {
     let phase = |name: &str, post_us: u64, lag_p99_us: u64| {
         let actions = report(post_us, 0, 0.0).actions;
@@ -144,6 +159,9 @@ fn unfinished_or_idle_run_fails() {
     tally.record_done(ActionKind::Connect, 10, 10);
     idle.actions = tally.actions(1.0);
     assert_eq!(exit_code(idle.clone(), &[]), RED);
+    tally.of_mut(ActionKind::Post).begun = 5;
     tally.of_mut(ActionKind::Post).refused = 5;
-    assert_eq!(exit_code(RunReport { actions: tally.actions(1.0), ..idle }, &[]), RED);
+    let mut refused = RunReport { actions: tally.actions(1.0), ..idle };
+    refused.judge(&[]);
+    assert!(refused.exit_code == RED && refused.integrity.unfinished.unwrap().contains("5 started, 5 refused"));
 }

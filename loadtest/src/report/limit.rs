@@ -1,6 +1,6 @@
 //! Pure. Determines whether a run reached the node's limit or only its offered load. `capacity` searches for the limit.
 
-use super::{Action, Phase, RunReport};
+use super::{Action, Phase, RunReport, slow_time};
 use crate::measure::DELIVERY_ACTIONS;
 
 /// A percentage of all the machine's cores.
@@ -29,7 +29,7 @@ impl Limit {
         // A lost connection also defers requests, which says nothing about a limit.
         if percent >= DEFERRED_PERCENT_MIN && !has_measured_fault(report) {
             Self::PutOff { percent }
-        } else if busy_percent(report) >= SATURATED_CPU_PERCENT {
+        } else if busy_percent(report) >= SATURATED_CPU_PERCENT || slow_time::saturated_s(&report.figures) > 0.0 {
             Self::Full
         } else if post.and_then(|post| post.from_intended.as_ref()).is_some_and(|latency| latency.p50_us > QUEUED_LATENCY_US) {
             Self::Behind

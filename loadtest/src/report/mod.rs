@@ -1,6 +1,7 @@
 //! A run's report: its data, verdict, comparison and rendering.
 
 pub mod compare;
+mod conclusion;
 pub(crate) mod diagnosis;
 pub(crate) mod file;
 pub mod headline;

@@ -133,7 +133,7 @@ pub struct Action {
     pub put_off: u64,
     /// Completions per second over the measured phases; for `connect` and `resume`, over all phases.
     pub per_second: f64,
-    /// Latency from the intended send time, as a user would experience it.
+    /// Latency from the intended send time, as a user would experience it. An unanswered request counts with the time that it waited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from_intended: Option<Latency>,
     /// Latency from the actual send time.
@@ -293,7 +293,7 @@ pub struct Threshold {
     pub bound: f64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<f64>,
-    /// Absent if it could not be evaluated, for example in an uncertified run.
+    /// Absent if it could not be evaluated, for example in an uncertified run. Null in an unfinished run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub met: Option<bool>,
 }
@@ -311,6 +311,19 @@ pub struct Figure {
 
 fn is_zero(count: &u64) -> bool {
     *count == 0
+}
+
+impl Action {
+    /// The requests that have a latency but never completed.
+    pub(crate) fn unanswered(&self) -> u64 {
+        self.from_intended.as_ref().map_or(0, |latency| latency.count.saturating_sub(self.done))
+    }
+}
+
+impl Integrity {
+    pub(crate) fn violations(&self) -> u64 {
+        self.lost + self.doubled + self.reordered + self.unauthorised + self.wrong
+    }
 }
 
 impl Phase {

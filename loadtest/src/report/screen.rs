@@ -2,10 +2,11 @@
 
 use std::fmt::Display;
 
+use super::conclusion::Conclusion;
 use super::diagnosis::Diagnosis;
 use super::sections::{self, Page};
 use super::table::Table;
-use super::{Figure, RunReport, Verdict, summary};
+use super::{Figure, RunReport, summary};
 
 const VIOLATIONS_MAX: usize = 8;
 
@@ -32,20 +33,27 @@ pub fn grouped(value: u64) -> String {
     text
 }
 
+/// Formats a count with its noun, as in `1 node` and `2 nodes`.
+pub(crate) fn counted(count: impl Display, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
 pub fn screen(report: &RunReport) -> String {
     screen_with(report, &Diagnosis::default())
 }
 
 pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let figures = Figure::table(&report.figures);
+    let has_passed = Conclusion::of(report) == Conclusion::Passed;
     if report.has_only_figures() {
-        return figures.to_string();
+        return if has_passed { figures.to_string() } else { format!("{figures}{}\n", summary::sentence_with(report, diagnosis)) };
     }
     let mut out = String::new();
     sections::environment(report, &mut out);
     sections::latencies(report, &mut out);
     sections::nodes(report, &mut out);
-    sections::diagnosis(diagnosis, &mut out);
+    sections::diagnosis(report, diagnosis, &mut out);
     sections::generator(report, &mut out);
     sections::integrity(&report.integrity, &mut out);
     sections::violations(&report.integrity, VIOLATIONS_MAX).iter().for_each(|violation| out.paragraph("", violation));
@@ -53,7 +61,7 @@ pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     out.heading("Result");
     out.table(&figures);
     sections::notes(report, &mut out);
-    if report.verdict == Verdict::Green && !report.is_cut_short() {
+    if has_passed {
         out.paragraph("", "GREEN: every acknowledged message was delivered once and in order");
     } else {
         out.paragraph("", summary::sentence_with(report, diagnosis));

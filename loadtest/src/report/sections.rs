@@ -2,8 +2,9 @@
 
 use std::fmt::Display;
 
+use super::conclusion::Conclusion;
 use super::diagnosis::Diagnosis;
-use super::screen::{grouped, ms};
+use super::screen::{counted, grouped, ms};
 use super::table::Table;
 use super::{Integrity, Latency, Phase, RunReport, Threshold, slow_time};
 
@@ -18,15 +19,10 @@ pub trait Page {
 
 pub fn environment(report: &RunReport, out: &mut impl Page) {
     let RunReport { machine, server, scenario, integrity, elapsed_s, .. } = report;
+    let size = format!("{} in {}", counted(report.generator.connections, "connection"), counted(integrity.rooms, "room"));
     out.facts(&[
         ("scenario", format!("{} · {}", scenario.name, scenario.about)),
-        (
-            "run",
-            format!(
-                "{} · {} connections in {} rooms · seed {} · {elapsed_s:.0} s",
-                report.id, report.generator.connections, integrity.rooms, scenario.seed
-            ),
-        ),
+        ("run", format!("{} · {size} · seed {} · {elapsed_s:.0} s", report.id, scenario.seed)),
         ("node", format!("{} at {}", server.version.as_deref().unwrap_or("version unknown"), server.address)),
         ("machine", format!("{} × {}, {} GiB, {}", machine.processors, machine.model, machine.memory_bytes >> 30, machine.system)),
     ]);
@@ -42,8 +38,7 @@ pub fn violations(integrity: &Integrity, max: usize) -> Vec<String> {
         let seq = violation.seq.map_or_else(String::new, |seq| format!(", seq {seq}"));
         lines.push(format!("{:?} in room {}{seq}: {}", violation.kind, violation.room, violation.what));
     }
-    let counted = integrity.lost + integrity.doubled + integrity.reordered + integrity.unauthorised + integrity.wrong;
-    let unlisted = counted.saturating_sub(lines.len() as u64);
+    let unlisted = integrity.violations().saturating_sub(lines.len() as u64);
     lines.extend((unlisted > 0).then(|| format!("{} more violations are not listed", grouped(unlisted))));
     lines
 }
@@ -55,10 +50,14 @@ pub fn notes(report: &RunReport, out: &mut impl Page) {
     }
     if !report.generator.certified {
         let reasons = report.generator.reasons.join("; ");
-        out.paragraph(
-            "note",
-            format!("Not certified: latencies are upper bounds, but counts and integrity results are valid ({reasons})."),
-        );
+        let meaning = match report.integrity.unfinished {
+            None => "latencies are upper bounds, but counts and integrity results are valid",
+            Some(_) => "latencies include the harness's own delay",
+        };
+        out.paragraph("note", format!("Not certified: {meaning} ({reasons})."));
+    }
+    if Conclusion::of(report) == Conclusion::Unfinished {
+        out.paragraph("note", "The counts are partial, and the latencies omit the deliveries that never arrived.");
     }
     if let Some(at_s) = report.stopped_s {
         out.paragraph("note", format!("The run was interrupted after {at_s:.0} s."));
@@ -68,8 +67,8 @@ pub fn notes(report: &RunReport, out: &mut impl Page) {
     }
 }
 
-pub fn diagnosis(diagnosis: &Diagnosis, out: &mut impl Page) {
-    let findings = diagnosis.findings();
+pub fn diagnosis(report: &RunReport, diagnosis: &Diagnosis, out: &mut impl Page) {
+    let findings = diagnosis.findings(report);
     if !findings.is_empty() {
         out.heading("What limits the run");
         findings.iter().for_each(|finding| out.paragraph("", finding));
@@ -82,9 +81,11 @@ pub fn thresholds(report: &RunReport, out: &mut impl Page) {
         return;
     }
     let result = |threshold: &Threshold| match threshold.met {
+        _ if !report.judges_thresholds() => ("not judged", "word open"),
         Some(true) => ("met", "word kept"),
+        // Only a capacity search passes with such a threshold, which it measures over all steps.
+        _ if Conclusion::of(report) == Conclusion::Passed => ("exceeded, which ends the search", "word"),
         Some(false) => ("MISSED", "word missed"),
-        None if report.is_cut_short() => ("not judged", "word open"),
         None => ("MISSED, possibly because the harness lagged", "word open"),
     };
     let table = Table::of(&report.thresholds)
@@ -104,17 +105,19 @@ pub fn latencies(report: &RunReport, out: &mut impl Page) {
         .number("per second", |it| it.per_second)
         .value("p50", |it| at(&it.from_intended, |it| it.p50_us))
         .value("p90", |it| at(&it.from_intended, |it| it.p90_us))
+        .value("p95", |it| it.from_intended.as_ref().and_then(Latency::p95_us).map_or_else(|| "–".to_owned(), ms))
         .value("p99", |it| at(&it.from_intended, |it| it.p99_us))
         .value("p99.9", |it| at(&it.from_intended, |it| it.p999_us))
         .value("max", |it| at(&it.from_intended, |it| it.max_us))
         .value("sent p99", |it| at(&it.from_actual, |it| it.p99_us))
         .value("refused", |it| grouped(it.refused))
         .value("retried", |it| grouped(it.put_off))
-        .value("late", |it| grouped(it.late));
+        .value("late", |it| grouped(it.late + it.unanswered()));
     out.heading(&format!("Latency in the measured {:.0} s of {:.0} s", report.measured_s(), report.duration_s()));
     out.table(&table);
     out.paragraph("soft", "Milliseconds from the intended send time, including retries; `sent p99` is from the actual send time.");
-    out.paragraph("soft", "Late actions finished after the last phase and are not in the rate. Connect and resume cover the whole run.");
+    out.paragraph("soft", "Late actions finished after the last phase or never. They are in the latencies, but not in the rate.");
+    out.paragraph("soft", "Connect and resume cover the whole run.");
     let connections = |at_s: f64| report.timeline.iter().rfind(|moment| moment.at_s <= at_s).map_or(0, |moment| moment.connections);
     let latency = |phase: &Phase, name| phase.actions.iter().find(|it| it.name == name).and_then(|it| it.from_intended.clone());
     let mut phases = Table::of(&report.phases)
@@ -149,7 +152,7 @@ pub fn nodes(report: &RunReport, out: &mut impl Page) {
 pub fn generator(report: &RunReport, out: &mut impl Page) {
     let generator = &report.generator;
     let Latency { p99_us, max_us, .. } = generator.lag.clone().unwrap_or_default();
-    let workers = format!("{} workers with {} connections", generator.workers, generator.connections);
+    let workers = format!("{} with {}", counted(generator.workers, "worker"), counted(generator.connections, "connection"));
     out.heading("Load generator");
     out.facts(&[
         ("harness", format!("{workers}, the busiest at {:.0} % of a core", generator.cpu_percent)),

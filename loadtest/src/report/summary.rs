@@ -2,11 +2,12 @@
 
 use std::fmt::Write;
 
+use super::conclusion::Conclusion;
 use super::diagnosis::Diagnosis;
 use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::table::Table;
-use super::{Integrity, RunReport, Verdict, sections, slow_time};
+use super::{Integrity, RunReport, judge, sections, slow_time};
 
 pub use crate::compat::aliases::report_summary::*;
 pub use crate::compat::report::{sentence, summary, throughput_summary};
@@ -24,20 +25,39 @@ pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String 
     text
 }
 
-/// Returns the verdict and, for a passing run, the throughput, the latency and whether the node reached its limit.
+/// Returns the conclusion and its reason or, for a passing run, the throughput, the latency and whether the node reached its limit.
 pub(crate) fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
-    let integrity = &report.integrity;
-    match (&integrity.unfinished, report.verdict) {
-        (Some(reason), _) => format!("RED: verification did not finish: {reason}"),
-        (None, Verdict::Red) => format!("RED: integrity check failed: {}.", violation_summary(integrity)),
-        (None, Verdict::Green) if report.is_cut_short() => {
-            format!("NO RESULT: the run was interrupted after {:.0} s, so its thresholds were not judged.", report.stopped_s.unwrap_or(0.0))
-        }
-        (None, Verdict::Green) => match throughput_with(report, diagnosis) {
-            Some(throughput) => format!("GREEN: integrity checks passed at {throughput}."),
-            None => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
-        },
+    let conclusion = Conclusion::of(report);
+    match (conclusion, throughput_with(report, diagnosis)) {
+        (Conclusion::Passed, Some(throughput)) => format!("GREEN: integrity checks passed at {throughput}."),
+        (Conclusion::Passed, None) => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
+        _ => format!("{}: {}.", conclusion.title(), failure_reason(report)),
     }
+}
+
+/// Why the exit code is not 0.
+pub(super) fn failure_reason(report: &RunReport) -> String {
+    let integrity = &report.integrity;
+    let problems = problems(integrity);
+    match (Conclusion::of(report), &integrity.unfinished) {
+        (_, Some(reason)) => problems.map_or_else(|| reason.clone(), |problems| format!("{reason}; until then, {problems}")),
+        (Conclusion::ThresholdMissed, None) => missed_thresholds(report),
+        (Conclusion::NotCertified, None) => format!("{}, but the harness was too slow to blame the server", missed_thresholds(report)),
+        (Conclusion::NoResult, None) => match report.stopped_s {
+            Some(at_s) => format!("the run was interrupted after {at_s:.0} s"),
+            None => format!("`{}` measured none of its results; the run may have been too short", report.mode),
+        },
+        (_, None) => problems.unwrap_or_else(|| match integrity.rooms.saturating_sub(integrity.rooms_audited) {
+            0 => "the history checker found a violation".to_owned(),
+            rooms => format!("{} of {} rooms could not be audited", grouped(rooms), grouped(integrity.rooms)),
+        }),
+    }
+}
+
+fn missed_thresholds(report: &RunReport) -> String {
+    let missed: Vec<_> = report.thresholds.iter().filter(|threshold| threshold.met != Some(true)).map(judge::describe).collect();
+    // Benchmarks and searches have limits of their own.
+    if missed.is_empty() { format!("a result of `{}` is outside its limit", report.mode) } else { missed.join("; ") }
 }
 
 /// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
@@ -61,7 +81,8 @@ fn viewer_throughput(report: &RunReport, lag_note: &str) -> Option<String> {
     Some(format!("; {} deliveries per second to viewers, p99 {p99} ms{lag_note}", rate(deliver.per_second)))
 }
 
-fn violation_summary(integrity: &Integrity) -> String {
+/// Lists the violations and what is unanswered or missing, if anything is.
+fn problems(integrity: &Integrity) -> Option<String> {
     let kinds = [
         (integrity.lost, "lost"),
         (integrity.doubled, "duplicated"),
@@ -69,11 +90,10 @@ fn violation_summary(integrity: &Integrity) -> String {
         (integrity.unauthorised, "delivered to unauthorised users"),
         (integrity.wrong, "other errors"),
         (integrity.unknown, "unanswered"),
-        (integrity.rooms.saturating_sub(integrity.rooms_audited), "rooms that could not be audited"),
         (integrity.due.saturating_sub(integrity.delivered), "expected deliveries missing"),
     ];
     let parts: Vec<_> = kinds.iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!("{} {label}", grouped(*count))).collect();
-    if parts.is_empty() { "the history checker found a violation".to_owned() } else { parts.join(", ") }
+    (!parts.is_empty()).then(|| parts.join(", "))
 }
 
 fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
@@ -81,12 +101,8 @@ fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
     out.extend(sections::violations(integrity, VIOLATIONS_MAX).iter().map(|violation| wrap(violation)));
     out.push_str(&latencies(report));
     let total_s = report.duration_s();
-    writeln!(
-        out,
-        "\nOver {total_s:.0} s, {} deliveries were expected and {} arrived.",
-        grouped(integrity.due),
-        grouped(integrity.delivered)
-    )?;
+    let due = format!("{}{}", if integrity.unfinished.is_some() { "at least " } else { "" }, grouped(integrity.due));
+    writeln!(out, "\nOver {total_s:.0} s, {due} deliveries were expected and {} arrived.", grouped(integrity.delivered))?;
     if let Some(resumed) = report.action("resume").and_then(|resume| resume.from_intended.as_ref()) {
         let median = resumed.p50_us as f64 / 1e6;
         let max = resumed.max_us as f64 / 1e6;

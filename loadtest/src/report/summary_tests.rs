@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::measure::{ActionKind, Tally};
-use crate::report::{Fault, Generator, Node, Offence, Offending, Phase};
+use crate::report::{Fault, Generator, Node, Offence, Offending, Phase, Verdict};
 
 fn report() -> RunReport {
     let mut tally = Tally::default();

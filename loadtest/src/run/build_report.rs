@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 
-use super::job::Outcome;
 use super::stages::Setup;
 use super::{LoadResults, collect};
 use crate::client::{Api, Target};
@@ -12,9 +11,9 @@ use crate::process;
 use crate::report::{self, FORMAT, Machine, RunReport, ScenarioEcho, Server, Verdict};
 use crate::scenario::{Scenario, Span};
 
-pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResults, outcomes: Vec<Outcome>, rooms: usize) -> RunReport {
+pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResults, rooms: usize) -> RunReport {
     let Setup { options, started_us, .. } = *setup;
-    let LoadResults { collector, faults, monitor, stopped_s, .. } = results;
+    let LoadResults { collector, faults, monitor, stopped_s, outcomes, .. } = results;
     let integrity = collect::integrity(outcomes, rooms as u64);
     let delivered: u64 = collector
         .phases()

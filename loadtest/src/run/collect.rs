@@ -98,9 +98,13 @@ impl Collector {
     }
 
     /// Adds the seconds that only some workers reported, because the others finished earlier. They hold the slowest deliveries.
-    pub fn finish(&mut self) {
+    /// Also adds the latencies of the requests that are still unanswered.
+    pub fn finish(&mut self, outcomes: &[Outcome]) {
         for (number, pending) in std::mem::take(&mut self.seconds) {
             self.add_late(self.phase_of(number), pending.tally);
+        }
+        for (phase, tally) in outcomes.iter().flat_map(|outcome| outcome.unanswered.iter().enumerate()) {
+            self.add_late(phase, tally.clone());
         }
     }
 
@@ -278,10 +282,25 @@ mod tests {
         for (number, us) in [(5, 100), (5, 100), (6, 50_000)] {
             collector.add_second(&second(number, us), Vec::new);
         }
-        collector.finish();
+        collector.finish(&[]);
         let total = collector.total();
         assert_eq!(total.of(ActionKind::Post).done, 3);
         assert!(total.of(ActionKind::Post).from_intended.max() >= 50_000);
+    }
+
+    #[test]
+    fn unanswered_requests_of_measured_phases_count_in_the_latencies_but_not_in_the_rate() {
+        let waiting = |us: u64| {
+            let mut tally = Tally::default();
+            tally.of_mut(ActionKind::Post).from_intended.record(us);
+            tally
+        };
+        let mut collector = Collector::new(&scenario(), 1);
+        (2..5).for_each(|number| drop(collector.add_second(&second(number, 100), Vec::new)));
+        collector.finish(&[Outcome { unanswered: vec![waiting(2_000), waiting(1_000)], ..Outcome::default() }]);
+        let post = &collector.actions()[0];
+        assert_eq!((post.done, post.late, post.unanswered(), post.per_second), (3, 0, 1, 1.0));
+        assert_eq!(post.from_intended.as_ref().unwrap().p99_us, 1_000);
     }
 
     #[test]

@@ -121,6 +121,8 @@ pub enum CoordinatorMessage {
     Cut { share: f64, away_us: u64 },
     /// End the phases now.
     Stop,
+    /// End the phases now, and do not wait for responses.
+    Abandon,
     /// The load has ended: report the heads of the rooms that this worker's accounts created.
     Heads,
     /// Wait until every device has reached these final room heads, then send `Done`.
@@ -140,10 +142,9 @@ pub enum WorkerMessage {
     Stalled(ConnectStalled),
     /// Statistics for the second that has just ended.
     Second(Box<SecondStats>),
-    /// The schedule has ended, and all requests were answered or the wait timed out.
-    Quiet {
-        unanswered: u64,
-    },
+    /// The schedule has ended, and all requests were answered or the wait timed out. These totals are reported if the verification
+    /// fails.
+    Quiet(Box<Outcome>),
     /// Pairs of room number and head.
     Heads(Vec<(u32, u64)>),
     /// The totals since the start of the run.
@@ -178,6 +179,8 @@ pub struct Outcome {
     pub counts: Counts,
     /// Requests that were never answered.
     pub unknown: u64,
+    /// For each phase that has just run, the latencies so far of the requests without a response.
+    pub unanswered: Vec<Tally>,
     /// Expected and actual deliveries, counted per event and device.
     pub due: u64,
     pub delivered: u64,
@@ -186,7 +189,7 @@ pub struct Outcome {
     /// Room numbers rather than a count, because several workers may audit the same room.
     pub rooms_audited: BTreeSet<u32>,
     pub offences: Violations,
-    /// Why a checkpoint is incomplete.
+    /// Why the verification is incomplete.
     pub unfinished: Option<String>,
     /// Set at a checkpoint, for the time since the previous one.
     pub displaced: DisplacedUsers,
@@ -201,6 +204,8 @@ impl Outcome {
         self.displaced = self.displaced.merge(other.displaced);
         self.disconnects = other.disconnects.merge(&self.disconnects);
         self.unknown += other.unknown;
+        self.unanswered.resize_with(self.unanswered.len().max(other.unanswered.len()), Tally::default);
+        self.unanswered.iter_mut().zip(&other.unanswered).for_each(|(own, other)| own.merge(other));
         self.due += other.due;
         self.delivered += other.delivered;
         self.receivers += other.receivers;

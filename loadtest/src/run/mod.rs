@@ -27,6 +27,7 @@ mod stop;
 mod targets;
 pub mod text;
 mod ticker;
+mod unanswered;
 mod user;
 mod viewers;
 mod violations;
@@ -232,6 +233,8 @@ struct LoadResults {
     faults: Vec<report::Fault>,
     monitor: ResourceMonitor,
     stopped_s: Option<f64>,
+    /// Each worker's latest totals: those of its verification or, if that failed, those at the end of the load.
+    outcomes: Vec<Outcome>,
     /// Why the run cannot be verified, such as a node that exited.
     fatal_error: Option<anyhow::Error>,
 }
@@ -255,6 +258,7 @@ async fn run_phases(
     on_event(RunEvent::Begun { lasts_s: scenario.duration_us() as f64 / 1e6 });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
     let mut collector = Collector::new(scenario, fleet.workers());
+    let mut outcomes = vec![Outcome::default(); fleet.workers() as usize];
     let mut quiet_workers = 0;
     let mut stopped_s = None;
     let mut fatal_error = None;
@@ -274,14 +278,17 @@ async fn run_phases(
                         }
                         let at_s = moment.at_s;
                         on_event(RunEvent::Second(Box::new((moment, tally))));
-                        if options.nodes.iter().filter(must_run).any(MonitoredNode::has_exited) {
+                        if fatal_error.is_none() && options.nodes.iter().filter(must_run).any(MonitoredNode::has_exited) {
                             collector.stop(at_s);
                             fatal_error = Some(anyhow::anyhow!("the node exited unexpectedly {at_s:.0} s into the run"));
-                            break;
+                            fleet.broadcast(&CoordinatorMessage::Abandon).await;
                         }
                     }
                 }
-                (_, WorkerMessage::Quiet { .. }) => quiet_workers += 1,
+                (worker, WorkerMessage::Quiet(outcome)) => {
+                    outcomes[worker as usize] = *outcome;
+                    quiet_workers += 1;
+                }
                 (_, message) => bail!("unexpected message from a worker: {message:?}"),
             },
             () = options.stop.requested(), if stopped_s.is_none() && quiet_workers == 0 => {
@@ -290,14 +297,14 @@ async fn run_phases(
                 collector.stop(now_s);
                 fleet.broadcast(&CoordinatorMessage::Stop).await;
             }
-            step = faults.next(), if stopped_s.is_none() => match step? {
+            step = faults.next(), if stopped_s.is_none() && fatal_error.is_none() => match step? {
                 faults::Step::Cut { share, away_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us }).await,
                 faults::Step::Report(fault) => on_event(RunEvent::Fault(fault)),
             },
         }
     }
     monitor.sample(clock.now_us());
-    Ok(LoadResults { collector, faults: faults.finish().await?, monitor, stopped_s, fatal_error })
+    Ok(LoadResults { collector, faults: faults.finish().await?, monitor, stopped_s, outcomes, fatal_error })
 }
 
 /// Whether a measured phase ended at `at_s` and failed.
@@ -308,7 +315,7 @@ fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bo
 
 /// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.
 /// `heads` has a lower bound for each room.
-async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResults, is_checkpoint: bool) -> Result<Vec<Outcome>> {
+async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResults, is_checkpoint: bool) -> Result<()> {
     fleet.broadcast(&if is_checkpoint { CoordinatorMessage::SeenHeads } else { CoordinatorMessage::Heads }).await;
     let mut responses = 0;
     while responses < fleet.workers() {
@@ -321,17 +328,19 @@ async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResu
         }
     }
     fleet.broadcast(&if is_checkpoint { CoordinatorMessage::Checkpoint { heads } } else { CoordinatorMessage::Converge { heads } }).await;
-    let mut outcomes = Vec::new();
-    while outcomes.len() < fleet.workers() as usize {
+    let mut verified = 0;
+    while verified < fleet.workers() {
         match fleet.receive().await? {
             (_, WorkerMessage::Second(second)) => drop(results.collector.add_second(&second, Vec::new)),
             (_, WorkerMessage::Connecting { .. }) => {}
-            (_, WorkerMessage::Checked(outcome) | WorkerMessage::Done(outcome)) => outcomes.push(*outcome),
+            (worker, WorkerMessage::Checked(outcome) | WorkerMessage::Done(outcome)) => {
+                results.outcomes[worker as usize] = *outcome;
+                verified += 1;
+            }
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }
-    results.collector.finish();
-    Ok(outcomes)
+    Ok(())
 }
 
 /// Fails if `folder` is not empty, because the histories of different runs must not be mixed.

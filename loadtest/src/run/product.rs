@@ -40,7 +40,9 @@ pub struct ProductActions {
     workers: u32,
     /// For each room, a recent message that is never edited. It is the root of replies and the target of searches.
     anchors: RefCell<HashMap<u32, Posted>>,
-    pub in_flight: Cell<u64>,
+    /// Keyed by the number of actions that started earlier.
+    in_flight: RefCell<HashMap<u64, (ActionKind, Timing)>>,
+    started: Cell<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -53,7 +55,15 @@ impl ProductActions {
     pub fn new(job: &Job, shared: Rc<Shared>) -> Rc<Self> {
         let api_key = job.settings.api_key.clone();
         let next_sender = Cell::new(FIRST_SENDER + job.worker);
-        Rc::new(Self { shared, api_key, next_sender, workers: job.workers, anchors: RefCell::default(), in_flight: Cell::new(0) })
+        let anchors = RefCell::default();
+        Rc::new(Self { shared, api_key, next_sender, workers: job.workers, anchors, in_flight: RefCell::default(), started: Cell::new(0) })
+    }
+
+    pub fn in_flight(&self) -> u64 {
+        self.in_flight.borrow().len() as u64
+    }
+    pub fn unanswered(&self) -> Vec<(ActionKind, Timing)> {
+        self.in_flight.borrow().values().copied().collect()
     }
 
     /// Performs the action in a new task. Any failure is a violation.
@@ -62,12 +72,13 @@ impl ProductActions {
         let account = user.account;
         let target = user.target.clone();
         self.shared.accounting.borrow_mut().tally.record_start(kind);
-        self.in_flight.update(|count| count + 1);
+        let number = self.started.replace(self.started.get() + 1);
+        self.in_flight.borrow_mut().insert(number, (kind, timing));
         tokio::task::spawn_local(async move {
             let shared = &*all.shared;
             let id = shared.accounting.borrow().ledger.id(room);
             let result = Action { all: &all, shared, account, target, kind, room, id, bytes, timing }.perform().await;
-            all.in_flight.update(|count| count - 1);
+            all.in_flight.borrow_mut().remove(&number);
             let mut accounting = shared.accounting.borrow_mut();
             let now_us = shared.clock.now_us().max(timing.actual_us);
             match result {
@@ -95,7 +106,7 @@ struct Action<'a> {
 
 impl Action<'_> {
     async fn perform(&self) -> Result<()> {
-        ensure!(self.all.in_flight.get() <= IN_FLIGHT_MAX, "{IN_FLIGHT_MAX} actions are already in flight");
+        ensure!(self.all.in_flight() <= IN_FLIGHT_MAX, "{IN_FLIGHT_MAX} actions are already in flight");
         let id = self.id;
         match self.kind {
             ActionKind::Thread => {

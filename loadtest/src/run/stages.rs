@@ -19,7 +19,7 @@ use super::{LoadResults, Options, RunEvent, RunEventSink, converge, run_phases, 
 use crate::check::{self, Tolerances};
 use crate::history::Run;
 use crate::measure::Tally;
-use crate::report::RunReport;
+use crate::report::{Figure, RunReport};
 use crate::scenario::Scenario;
 use crate::slow_time::Measurement;
 
@@ -53,6 +53,8 @@ pub struct Loaded<'a> {
     /// The scenario with only the phases that ran.
     scenario: Scenario,
     results: LoadResults,
+    /// The figures of slow time during these phases.
+    conditions: Vec<Figure>,
 }
 
 impl<'a> Connected<'a> {
@@ -98,11 +100,11 @@ impl<'a> Connected<'a> {
     pub async fn load_phases(self, phases: Range<usize>) -> Result<Loaded<'a>> {
         let Self { setup, mut fleet, monitor, .. } = self;
         let scenario = Scenario { phase: setup.scenario.phase[phases.clone()].to_vec(), ..setup.scenario.clone() };
-        let _measurement = Measurement::start();
+        let measurement = Measurement::start();
         let lock_times = LockTimes::start(&setup.options.nodes).await;
         let results = run_phases(&scenario, phases, &setup, &mut fleet, monitor).await?;
         lock_times.print().await;
-        Ok(Loaded { setup, fleet, scenario, results })
+        Ok(Loaded { setup, fleet, scenario, results, conditions: measurement.figures() })
     }
 }
 
@@ -121,42 +123,47 @@ impl<'a> Loaded<'a> {
         report.server.version = server_version(setup.options, &setup.prepared).await?;
         report.elapsed_s = setup.clock.now_us() as f64 / 1e6;
         report.judge_with(&setup.scenario.threshold, true);
+        // The verdict needs only the sample of rooms.
+        report.integrity.rooms = setup.prepared.rooms.len() as u64;
         Ok((report, connected))
     }
 
     /// Like `checkpoint`, with a lower bound for each room's head. It does not judge the report, and also returns the totals.
     pub async fn checkpoint_at(self, heads: Vec<u64>) -> Result<(RunReport, Tally, Connected<'a>)> {
-        let Self { setup, mut fleet, scenario, mut results } = self;
+        let Self { setup, mut fleet, scenario, mut results, conditions } = self;
         if let Some(error) = results.fatal_error.take() {
             return Err(error);
         }
         (setup.on_event)(RunEvent::Converging);
-        let outcomes = converge(heads, &mut fleet, &mut results, true).await?;
+        converge(heads, &mut fleet, &mut results, true).await?;
+        let outcomes = &results.outcomes;
+        results.collector.finish(outcomes);
         let sampled = outcomes.iter().map(|outcome| outcome.rooms_audited.len()).sum();
         let displaced = outcomes.iter().map(|outcome| outcome.displaced).fold(DisplacedUsers::default(), DisplacedUsers::merge);
         let disconnects = outcomes.iter().map(|outcome| &outcome.disconnects).fold(Disconnects::default(), Disconnects::merge);
         let monitor = results.monitor.clone();
         let total = results.collector.total();
-        let report = build_report(&scenario, &setup, results, outcomes, sampled);
+        let report = RunReport { figures: conditions, ..build_report(&scenario, &setup, results, sampled) };
         Ok((report, total, Connected { setup, fleet, monitor, displaced, disconnects }))
     }
 
     /// Waits for all deliveries, audits every room and judges the run.
     pub async fn verify(self) -> Result<RunReport> {
         boxed(async move {
-            let Self { setup, mut fleet, mut results, .. } = self;
+            let Self { setup, mut fleet, mut results, conditions, .. } = self;
             let Setup { scenario, options, ref prepared, clock, on_event, .. } = setup;
             on_event(RunEvent::Converging);
-            let outcomes = match results.fatal_error.take() {
+            let converged = match results.fatal_error.take() {
                 Some(error) => Err(error),
                 None => converge(vec![0; prepared.rooms.len()], &mut fleet, &mut results, false).await,
             };
             drop(fleet);
             // Partial results are still reported, which matters most when a node crashed.
-            let (outcomes, unfinished) =
-                outcomes.map_or_else(|error| (Vec::new(), Some(format!("{error:#}"))), |outcomes| (outcomes, None));
-            let mut report = build_report(scenario, &setup, results, outcomes, prepared.rooms.len());
-            report.integrity.unfinished = unfinished;
+            results.collector.finish(&results.outcomes);
+            let mut report = RunReport { figures: conditions, ..build_report(scenario, &setup, results, prepared.rooms.len()) };
+            if let Err(error) = converged {
+                report.integrity.unfinished = Some(format!("{error:#}"));
+            }
             report.server.version = server_version(options, prepared).await?;
             let mut is_history_clean = true;
             if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {

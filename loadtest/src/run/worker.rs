@@ -19,10 +19,11 @@ use super::fleet::Reply;
 use super::job::{ConnectStalled, CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
 use super::product::ProductActions;
 use super::ticker::Ticker;
+use super::unanswered;
 use super::user::{Core, SdkTimers, Shared, Timing, User};
 use super::viewers::Viewers;
 use crate::history::Recorder;
-use crate::measure::{ActionKind, ActionStats, own};
+use crate::measure::{ActionKind, ActionStats, Tally, own};
 use crate::plan::{Activity, Headcount, Plan, PlannedAction};
 use crate::report::Offending;
 use crate::scenario::{Codec, Scenario};
@@ -54,6 +55,8 @@ struct Worker {
     outgoing: mpsc::Sender<Reply>,
     /// The start of the first phase, on the run clock.
     start_us: u64,
+    /// The end of each phase that runs or ran last, on the run clock.
+    phase_ends_us: Vec<u64>,
     seconds: u32,
     /// The CPU time of the process and of its viewers at the last report.
     cpu_us: (u64, u64),
@@ -127,6 +130,7 @@ impl Worker {
             product,
             outgoing,
             start_us: 0,
+            phase_ends_us: Vec::new(),
             seconds: 0,
             cpu_us: (0, 0),
             checked_heads,
@@ -146,19 +150,21 @@ impl Worker {
             match commands.recv().await.context("the coordinator disconnected")? {
                 CoordinatorMessage::Go { at_us, phases } => self.run_phases(at_us, phases, commands).await?,
                 CoordinatorMessage::Heads => self.send(WorkerMessage::Heads(audit::heads(&self.job, &self.shared).await?)).await?,
-                CoordinatorMessage::SeenHeads => {
-                    let head = |room| (room, self.shared.accounting.borrow().ledger.last_seq(room));
-                    let heads = (0..self.job.rooms.len() as u32).map(head).collect();
-                    self.send(WorkerMessage::Heads(heads)).await?;
-                }
+                CoordinatorMessage::SeenHeads => self.send(WorkerMessage::Heads((0..).zip(self.seen_heads()).collect())).await?,
                 CoordinatorMessage::Checkpoint { heads } => self.checkpoint(heads).await?,
                 CoordinatorMessage::Converge { heads } => break heads,
-                CoordinatorMessage::Cut { .. } | CoordinatorMessage::Stop => {}
+                CoordinatorMessage::Cut { .. } | CoordinatorMessage::Stop | CoordinatorMessage::Abandon => {}
             }
         };
         let viewed = self.viewers.verify(&self.job, &self.shared.targets, &heads).await?;
         self.converge(&heads).await?;
         self.finish(&heads, viewed).await
+    }
+
+    /// The highest seq of each room that this worker's users have seen or had acknowledged.
+    fn seen_heads(&self) -> Vec<u64> {
+        let accounting = self.shared.accounting.borrow();
+        (0..self.job.rooms.len() as u32).map(|room| accounting.ledger.last_seq(room)).collect()
     }
 
     /// Makes the first `online` users connect and the others leave. Those who join act from `active_from_us`, on the run clock.
@@ -216,6 +222,7 @@ impl Worker {
         let start_of = |phase: usize| self.job.scenario.phase[..phase].iter().map(|phase| phase.lasts.us()).sum::<u64>();
         let from_us = start_of(phases.start);
         let to_us = start_of(phases.end);
+        self.phase_ends_us = phases.map(|phase| at_us + start_of(phase + 1) - from_us).collect();
         let plan = self.plan.take().unwrap_or_else(|| Plan::for_worker(&self.job.scenario, self.job.worker, self.job.workers));
         let actions = plan
             .skip_while(move |action| action.at_us < from_us)
@@ -230,7 +237,7 @@ impl Worker {
         let start = Instant::from_std(self.shared.clock.at(at_us));
         let mut second_timer = interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
         let mut end = start + Duration::from_micros(to_us - from_us);
-        let response_timeout = Duration::from_micros(self.job.converge_us);
+        let mut response_timeout = Duration::from_micros(self.job.converge_us);
         let mut is_plan_done = false;
         let mut poll_timer = interval_at(end, Duration::from_millis(50));
         let mut ramp_timer = interval_at(start, RAMP_INTERVAL);
@@ -243,7 +250,10 @@ impl Worker {
                 },
                 command = commands.recv() => match command.context("the coordinator disconnected")? {
                     CoordinatorMessage::Cut { share, away_us } => self.cut(share, Duration::from_micros(away_us)),
-                    CoordinatorMessage::Stop => {
+                    command @ (CoordinatorMessage::Stop | CoordinatorMessage::Abandon) => {
+                        if matches!(command, CoordinatorMessage::Abandon) {
+                            response_timeout = Duration::ZERO;
+                        }
                         (is_plan_done, end) = (true, Instant::now().min(end));
                         ticker.stop();
                         poll_timer.reset_immediately();
@@ -261,7 +271,8 @@ impl Worker {
                     let unanswered = self.unanswered();
                     if unanswered == 0 || Instant::now() >= end + response_timeout {
                         self.report_second().await?;
-                        return self.send(WorkerMessage::Quiet { unanswered }).await;
+                        let outcome = self.outcome(&self.seen_heads(), unanswered);
+                        return self.send(WorkerMessage::Quiet(Box::new(outcome))).await;
                     }
                 }
             }
@@ -301,7 +312,7 @@ impl Worker {
     }
 
     fn unanswered(&self) -> u64 {
-        self.shared.accounting.borrow().in_flight + self.product.in_flight.get() + self.viewers.status.lock().unanswered
+        self.shared.accounting.borrow().in_flight + self.product.in_flight() + self.viewers.status.lock().unanswered
     }
 
     fn connections(&self) -> u64 {
@@ -416,13 +427,26 @@ impl Worker {
 
     async fn finish(mut self, heads: &[u64], mut outcome: Outcome) -> Result<()> {
         self.viewers = Viewers::default();
-        let unknown = self.users[..self.joined].iter().map(|user| user.end(&self.shared)).sum::<u64>() + self.product.in_flight.get();
+        let unknown = self.users[..self.joined].iter().map(|user| user.end(&self.shared)).sum::<u64>() + self.product.in_flight();
+        // Closing the connections forgets the pending queries.
+        let unanswered = self.unanswered_latencies();
         self.wait_until_closed().await;
-        let rooms_audited = audit::audit(&self.job, &self.numbers, &self.shared).await?;
+        match audit::audit(&self.job, &self.numbers, &self.shared).await {
+            Ok(rooms) => outcome.rooms_audited.extend(rooms),
+            Err(error) => outcome.unfinished = Some(format!("{error:#}")),
+        }
         let recorder = std::mem::take(&mut *self.shared.recorder.borrow_mut());
         recorder.finish().context("cannot write the complete history")?;
-        outcome.merge(Outcome { rooms_audited, ..self.outcome(heads, unknown) });
+        outcome.merge(Outcome { unanswered, ..self.outcome(heads, unknown) });
         self.send(WorkerMessage::Done(Box::new(outcome))).await
+    }
+
+    fn unanswered_latencies(&self) -> Vec<Tally> {
+        let mut requests = self.product.unanswered();
+        for user in &self.users[..self.joined] {
+            requests.extend(user.core().unanswered());
+        }
+        unanswered::latencies_by_phase(requests.into_iter(), &self.phase_ends_us, self.shared.clock.now_us())
     }
 
     fn outcome(&self, heads: &[u64], unknown: u64) -> Outcome {
@@ -437,6 +461,8 @@ impl Worker {
         let Accounting { counts, ledger, .. } = &*self.shared.accounting.borrow();
         let receivers = self.joined as u64;
         let offences = ledger.violations.clone();
-        Outcome { counts: *counts, unknown, due, delivered, receivers, uncompared: ledger.uncompared, offences, ..Outcome::default() }
+        let uncompared = ledger.uncompared;
+        let unanswered = self.unanswered_latencies();
+        Outcome { counts: *counts, unknown, unanswered, due, delivered, receivers, uncompared, offences, ..Outcome::default() }
     }
 }

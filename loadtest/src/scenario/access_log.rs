@@ -1,11 +1,14 @@
 //! Pure. Derives a persona from a proxy's access log: the mix of requests and the rate per user. WebSocket traffic is not logged, so REST
 //! users are taken as a sample of all users.
 
+use core::net::IpAddr;
 use std::collections::{BTreeMap, HashSet};
 use std::fmt::Write;
 
+use schema::wire::excerpt;
 use serde_json::Value;
 
+use super::log_time;
 use crate::measure::ActionKind;
 
 pub use crate::compat::aliases::scenario_access_log::*;
@@ -19,14 +22,23 @@ pub struct AccessLogStats {
     users: HashSet<String>,
     /// The earliest and latest timestamp, in Unix seconds.
     time_range_s: Option<(i64, i64)>,
+    /// What the first request without a readable time or a client lacks.
+    first_defect: Option<String>,
+    /// The number of lines that are neither blank nor a log entry, and the line number of the first.
+    pub(crate) malformed: Option<(u64, u64)>,
 }
 
 /// Further users are not tracked, so the rate per user may be overestimated but never underestimated.
 const USERS_MAX: usize = 1_000_000;
 
+/// The first field with a usable value applies.
+const TIME_FIELDS: [&str; 8] = ["time", "ts", "msec", "timestamp", "@timestamp", "time_iso8601", "time_local", "start_time"];
+const CLIENT_FIELDS: [&str; 6] = ["user", "remote_addr", "client", "ip", "client_ip", "remote_ip"];
+
 struct Request<'a> {
-    user: &'a str,
-    at_s: Option<i64>,
+    user: Option<&'a str>,
+    /// The error describes what the line has instead.
+    at_s: Result<i64, String>,
     method: &'a str,
     path: &'a str,
     status: u16,
@@ -35,39 +47,83 @@ struct Request<'a> {
 impl AccessLogStats {
     pub fn add_line(&mut self, line: &str) {
         self.lines += 1;
+        let line = line.trim_start_matches('\u{feff}').trim();
         let json: Option<Value> = if line.starts_with('{') { serde_json::from_str(line).ok() } else { None };
         let request = match &json {
             Some(json) => parse_json_line(json),
             None => parse_text_line(line),
         };
+        if request.is_none() && !line.is_empty() {
+            self.malformed.get_or_insert((0, self.lines)).0 += 1;
+        }
         let Some(request) = request.filter(|request| request.status < 400) else { return };
-        if let Some(at_s) = request.at_s {
+        if let Ok(at_s) = request.at_s {
             let (from, to) = self.time_range_s.unwrap_or((at_s, at_s));
             self.time_range_s = Some((from.min(at_s), to.max(at_s)));
         }
         let Some(kind) = action_kind(request.method, request.path) else { return };
         self.known += 1;
         *self.counts.entry(kind.text()).or_default() += 1;
-        if self.users.len() < USERS_MAX && !self.users.contains(request.user) {
-            self.users.insert(request.user.to_owned());
+        if self.first_defect.is_none() {
+            self.first_defect = request.defect().map(|defect| format!("line {} has {defect}", self.lines));
+        }
+        if let Some(user) = request.user.filter(|user| self.users.len() < USERS_MAX && !self.users.contains(*user)) {
+            self.users.insert(user.to_owned());
+        }
+    }
+
+    /// Fails if the log does not determine a rate per user.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        if self.known == 0 {
+            return Err(format!(
+                "none of the {} lines is a supported request; expected an uncompressed UTF-8 access log of /v1/rooms/…, in common or \
+                 combined format or as JSON Lines",
+                self.lines
+            ));
+        }
+        match &self.first_defect {
+            Some(defect) => Err(defect.clone()),
+            None if self.minutes() == 0.0 => Err("all requests have the same time; a rate needs a longer log".to_owned()),
+            None => Ok(()),
         }
     }
 
     pub fn user_count(&self) -> usize {
         self.users.len().max(1)
     }
+    /// The time between the first and the last request, or 0 if no time could be read.
     pub fn minutes(&self) -> f64 {
-        self.time_range_s.map_or(1.0, |(from, to)| ((to - from).max(1)) as f64 / 60.0)
+        self.time_range_s.map_or(0.0, |(from, to)| (to - from) as f64 / 60.0)
     }
 
     pub fn to_toml(&self, name: &str) -> String {
         let per_minute = self.known as f64 / self.user_count() as f64 / self.minutes();
-        let mut text = format!("[persona.{name}]\nper_minute = {per_minute:.3}\n\n[persona.{name}.actions]\n");
+        // A low rate keeps two significant digits.
+        let decimals = (1.0 - per_minute.log10().floor()).clamp(3.0, 12.0) as usize;
+        let mut text = format!("[persona.{name}]\nper_minute = {per_minute:.decimals$}\n\n[persona.{name}.actions]\n");
         for (kind, count) in &self.counts {
             writeln!(text, "{kind} = {count}").ok();
         }
         text
     }
+}
+
+impl Request<'_> {
+    fn defect(&self) -> Option<String> {
+        match (&self.at_s, self.user) {
+            (Err(found), _) => Some(format!("{found}; use a time such as {}", log_time::ACCEPTED)),
+            (Ok(_), None) => Some(format!("no client; log its address in one of the fields {}", CLIENT_FIELDS.join(", "))),
+            (Ok(_), Some(_)) => None,
+        }
+    }
+}
+
+/// Returns the first of `candidates` that is a time.
+fn first_time(candidates: &[impl AsRef<str>]) -> Result<i64, String> {
+    candidates.iter().find_map(|text| log_time::parse(text.as_ref())).ok_or_else(|| match candidates.last() {
+        Some(text) => format!("the unreadable time \"{}\"", excerpt(text.as_ref())),
+        None => format!("no time in any of the fields {}", TIME_FIELDS.join(", ")),
+    })
 }
 
 fn action_kind(method: &str, path: &str) -> Option<ActionKind> {
@@ -92,41 +148,24 @@ fn parse_json_line(json: &Value) -> Option<Request<'_>> {
     };
     let path = path.split(' ').next()?;
     let status = json.get("status").and_then(|status| status.as_u64().or_else(|| status.as_str()?.parse().ok())).unwrap_or(200);
-    let at_s = ["time", "ts", "msec"].iter().find_map(|name| json.get(name)?.as_f64()).map(|at| at as i64);
-    Some(Request { user: text(&["user", "remote_addr", "client", "ip"]).unwrap_or(""), at_s, method, path, status: status as u16 })
+    let times = TIME_FIELDS.iter().filter_map(|name| json.get(name));
+    let times: Vec<_> = times.map(|time| time.as_str().map_or_else(|| time.to_string(), str::to_owned)).collect();
+    // Proxies write an empty string or a dash for a value that they do not know.
+    let user = CLIENT_FIELDS.iter().filter_map(|name| json.get(name)?.as_str()).find(|user| !["", "-"].contains(user));
+    Some(Request { user, at_s: first_time(&times), method, path, status: status as u16 })
 }
 
-/// `address identity user [time] "METHOD path HTTP/1.1" status bytes …`
+/// `address identity user [time] "METHOD path HTTP/1.1" status bytes …`, possibly after a prefix such as that of syslog.
 fn parse_text_line(line: &str) -> Option<Request<'_>> {
-    let user = line.split(' ').next()?;
-    let (_, rest) = line.split_once('[')?;
-    let (time, rest) = rest.split_once(']')?;
-    let (request, rest) = rest.split_once('"')?.1.split_once('"')?;
+    let first_bracket = line.find(']')?;
+    let (head, rest) = line.split_at(first_bracket + line[first_bracket..].find('"')?);
+    let times: Vec<_> = head.split('[').skip(1).filter_map(|piece| Some(piece.split_once(']')?.0)).collect();
+    let mut names = head.split([' ', ',']);
+    let user = names.clone().find(|name| name.parse::<IpAddr>().is_ok()).or_else(|| names.next());
+    let (request, rest) = rest[1..].split_once('"')?;
     let mut words = request.split(' ');
     let status = rest.split_whitespace().next()?.parse().ok()?;
-    Some(Request { user, at_s: parse_timestamp(time), method: words.next()?, path: words.next()?, status })
-}
-
-/// Converts `21/Nov/2026:11:40:25 +0000` to Unix seconds. The zone is ignored, because it is constant within a log.
-fn parse_timestamp(time: &str) -> Option<i64> {
-    let (date, clock) = time.split_once(':')?;
-    let mut date = date.split('/');
-    let day = date.next()?.parse::<i64>().ok()?;
-    let month = date.next()?;
-    let year = date.next()?.parse::<i64>().ok()?;
-    const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-    let month = MONTHS.iter().position(|name| *name == month)? as i64 + 1;
-    let mut clock = clock.split(' ').next()?.split(':').map(|part| part.parse::<i64>().ok());
-    let hour = clock.next()??;
-    let minute = clock.next()??;
-    let second = clock.next()??;
-    // Days since 1970 (Howard Hinnant, "chrono-compatible low-level date algorithms").
-    let shifted = if month <= 2 { year - 1 } else { year };
-    let era = shifted.div_euclid(400);
-    let year_of_era = shifted.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let days = era * 146_097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719_468;
-    Some(((days * 24 + hour) * 60 + minute) * 60 + second)
+    Some(Request { user, at_s: first_time(&times), method: words.next()?, path: words.next()?, status })
 }
 
 #[cfg(test)]
@@ -152,6 +191,7 @@ nonsense"#;
     fn successful_requests_become_action_weights() {
         let stats = stats();
         assert_eq!((stats.lines, stats.known, stats.user_count(), stats.minutes()), (8, 5, 2, 2.0));
+        assert_eq!(stats.malformed, Some((1, 8)));
         assert_eq!(stats.to_toml("ours"), "[persona.ours]\nper_minute = 1.250\n\n[persona.ours.actions]\nedit = 1\npage = 2\npost = 2\n");
     }
 
@@ -164,9 +204,47 @@ nonsense"#;
         assert_eq!(super::super::Scenario::read(&text).unwrap().persona["ours"].actions["post"], 2.0);
     }
 
+    fn persona(lines: &[String]) -> Result<String, String> {
+        let mut stats = AccessLogStats::default();
+        lines.iter().for_each(|line| stats.add_line(line));
+        stats.check().map(|()| stats.to_toml("ours"))
+    }
+
+    fn json_post(fields: &str) -> String {
+        format!(r#"{{"request":"POST /v1/rooms/0193/messages HTTP/1.1",{fields}}}"#)
+    }
+
     #[test]
-    fn log_timestamps_are_parsed_as_unix_seconds() {
-        assert_eq!(parse_timestamp("01/Jan/1970:00:00:07 +0000"), Some(7));
-        assert_eq!(parse_timestamp("21/Nov/2026:11:40:25 +0000"), Some(1_795_261_225));
+    fn every_form_of_a_log_gives_the_same_rate() {
+        let text = |head: &str| format!(r#"{head} "POST /v1/rooms/0193/messages HTTP/1.1" 200 1"#);
+        let first = json_post(r#""ip":"10.0.0.1","time":1795261200"#);
+        // The same client, two minutes later.
+        for second in [
+            text("\u{feff}10.0.0.1 - - [21/Nov/2026:12:42:00 +0100]"),
+            text("Nov 21 11:42:00 lb haproxy[77]: 10.0.0.1 - - [21/Nov/2026:11:42:00 +0000]"),
+            text("chat.example.org:443 10.0.0.1 - - [2026-11-21T11:42:00+00:00]"),
+            json_post(r#""user":"-","remote_addr":"10.0.0.1","time_local":"21/Nov/2026:11:42:00 +0000""#),
+            json_post(r#""ip":"10.0.0.1","@timestamp":"2026-11-21T11:42:00.5Z""#),
+            json_post(r#""ip":"10.0.0.1","time":0.012,"msec":"1795261320.123""#),
+            json_post(r#""ip":"10.0.0.1","ts":1795261320000"#),
+        ] {
+            let persona = persona(&[first.clone(), second.clone()]);
+            assert!(persona.as_ref().is_ok_and(|text| text.contains("per_minute = 1.000\n")), "{second}: {persona:?}");
+        }
+        let a_week_later = json_post(r#""ip":"10.0.0.1","time":"2026-11-28T11:40:00Z""#);
+        assert!(persona(&[first, a_week_later]).unwrap().contains("per_minute = 0.00020\n"));
+    }
+
+    #[test]
+    fn a_log_that_does_not_determine_the_rate_is_refused() {
+        for (fields, reason) in [
+            (r#""ip":"a","time":"01/02/2026 11:42""#, "line 2 has the unreadable time \"01/02/2026 11:42\"; use a time such as 2026-"),
+            (r#""ip":"a""#, "line 2 has no time in any of the fields time, ts, msec"),
+            (r#""time":1795261320"#, "line 2 has no client"),
+            (r#""ip":"a","time":1795261200"#, "all requests have the same time"),
+        ] {
+            let error = persona(&[json_post(r#""ip":"a","time":1795261200"#), json_post(fields)]).unwrap_err();
+            assert!(error.starts_with(reason), "{error}");
+        }
     }
 }

@@ -5,6 +5,7 @@ mod additions;
 mod built_in;
 mod episodes;
 mod fault;
+mod log_time;
 mod position;
 mod span;
 mod validate;
@@ -258,7 +259,7 @@ fn default_times() -> u32 {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Threshold {
-    /// `<action>.<intended|actual>.<p50|p90|p99|p999|max|mean>_ms`, as in `deliver.intended.p99_ms`,
+    /// `<action>.<intended|actual>.<p50|p90|p95|p99|p999|max|mean>_ms`, as in `deliver.intended.p99_ms`,
     /// `<action>.per_second` or `<action|all>.<error|refused>_percent`.
     pub of: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]

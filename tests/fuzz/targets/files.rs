@@ -1,4 +1,4 @@
-//! Files and commands from operators and tools: import lines, the configuration, admin commands and load test histories.
+//! Files and commands from operators and tools: import lines, the configuration, admin commands, load test histories and access logs.
 
 use std::iter::empty;
 
@@ -7,6 +7,7 @@ use hubbub::admin::{AdminCommand, AdminResponse};
 use hubbub::config;
 use loadtest::check::{self, Tolerances};
 use loadtest::history::{self, Entry, ObservedEvent, RequestKey, Run};
+use loadtest::scenario::access_log::AccessLogStats;
 use schema::client::{Post, Resume};
 use schema::event::{Member, Message};
 use schema::limits::TEXT_BYTES_MAX;
@@ -20,8 +21,26 @@ pub const IMPORT_LINE: Target = Target { name: "import_line", format: InputForma
 pub const CONFIG: Target = Target { name: "config", format: InputFormat::Text(WORDS), seeds: config_seeds, feed: config };
 pub const ORDER: Target = Target { name: "order", format: InputFormat::Json, seeds: admin_command_seeds, feed: admin_command };
 pub const HISTORY: Target = Target { name: "history", format: InputFormat::Json, seeds: history_seeds, feed: history };
+pub const ACCESS_LOG: Target = Target { name: "access_log", format: InputFormat::Bytes, seeds: access_log_seeds, feed: access_log };
 
 const ID: &str = "01937b2c-4e5f-7a6b-8c7d-9eafb0c1d210";
+
+fn access_log_seeds() -> Vec<Vec<u8>> {
+    let lines = [
+        r#"lb haproxy[7]: 10.0.0.1 - - [21/Nov/2026:11:40:00 +0100] "POST /v1/rooms/1/messages HTTP/1.1" 200 120"#,
+        r#"{"ip":"10.0.0.2","method":"GET","uri":"/v1/rooms/1/messages","time":"2026-11-21T11:42:00.5+01:00"}"#,
+        r#"{"ip":"10.0.0.2","request":"PUT /v1/rooms/1/read HTTP/1.1","status":"200","ts":1795261320000}"#,
+    ];
+    vec![lines.join("\n").into_bytes()]
+}
+
+/// No line makes the log cover more than the century in which times are accepted.
+fn access_log(input: &[u8]) {
+    let mut stats = AccessLogStats::default();
+    String::from_utf8_lossy(input).lines().for_each(|line| stats.add_line(line));
+    assert!(stats.known <= stats.lines && (0.0..53e6).contains(&stats.minutes()));
+    assert!(stats.to_toml("a").starts_with("[persona.a]\n"));
+}
 
 fn import_seeds() -> Vec<Vec<u8>> {
     let lines = [

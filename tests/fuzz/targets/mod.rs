@@ -71,6 +71,7 @@ pub const ALL: &[Target] = &[
     rows::JOURNAL_LOG,
     rows::BACKUP,
     files::HISTORY,
+    files::ACCESS_LOG,
     link::LINK,
     remote::REMOTE,
     member::WISH,

@@ -55,7 +55,8 @@ struct Launcher<'a> {
 impl Launcher<'_> {
     /// Starts one node per weight and a store process, pinned to `cpus`.
     async fn start(&self, name: &str, weights: &[u16], spare: usize, cpus: Vec<usize>) -> Result<LocalCluster, Error> {
-        eprintln!("{}: starting {} nodes", crate::compat::spelling::BENCHMARKS.standard(name), weights.len());
+        let nodes = crate::report::screen::counted(weights.len(), "node");
+        eprintln!("{}: starting {nodes}", crate::compat::spelling::BENCHMARKS.standard(name));
         let base = ClusterSpec::new(weights.len(), self.keys);
         let spec = ClusterSpec { spare, weights: weights.to_vec(), cpus: Some(cpus), database: self.options.database.clone(), ..base };
         let folder = self.folder.join(name);

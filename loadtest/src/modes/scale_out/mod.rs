@@ -17,6 +17,7 @@ use super::run::ScenarioOverrides;
 use super::session::Session;
 use super::user_limit::{self, Trial};
 use crate::process::{self, ConfigOverride, CpuCgroups, CpuQuota, parse_override};
+use crate::report::screen::counted;
 use crate::report::slow_time::note;
 use crate::run::{self, Copies, MonitoredNode, StopSignal};
 use crate::scenario::{Scenario, Span, USERS_MAX, built_in};
@@ -128,7 +129,7 @@ impl Cluster {
         self.session.deployment.extend_to(accounts, rooms);
         self.session.targets.options.hiring.workers = self.users.div_ceil(USERS_PER_WORKER).max(2);
         self.copies.create(count, &self.session.targets.options, &self.session.deployment, &|_| {}).await?;
-        eprintln!("{} nodes: created {accounts} accounts and {rooms} rooms", self.nodes);
+        eprintln!("{}: created {accounts} accounts and {rooms} rooms", counted(self.nodes, "node"));
         Ok(())
     }
 
@@ -150,11 +151,12 @@ pub async fn measure(options: &Options) -> Result<(Results, Vec<String>)> {
     }
     for size @ ClusterSize { nodes, .. } in &options.clusters {
         let max = users_max(*nodes);
-        ensure!(first_users(size) <= max, "{nodes} nodes can have at most {max} users here; raise `ulimit -n`, or use fewer with --load");
+        let nodes = counted(nodes, "node");
+        ensure!(first_users(size) <= max, "{nodes} can have at most {max} users here; raise `ulimit -n`, or use fewer with --load");
     }
     let mut clusters = Vec::new();
     for size in &options.clusters {
-        eprintln!("starting a cluster of {} nodes", size.nodes);
+        eprintln!("starting a cluster of {}", counted(size.nodes, "node"));
         clusters.push(Cluster::start(options, &scenario, size.nodes, first_users(size)).await?);
     }
     // All rounds share one clock, so that their request IDs differ.
@@ -174,7 +176,8 @@ pub async fn measure(options: &Options) -> Result<(Results, Vec<String>)> {
         eprintln!("{results}");
         tokio::time::sleep(user_limit::RECOVERY).await;
     }
-    let failures = results.sizes_that_held_nothing().map(|nodes| format!("{nodes} nodes held no round; use fewer users")).collect();
+    let failures =
+        results.sizes_that_held_nothing().map(|nodes| format!("{} held no round; use fewer users", counted(nodes, "node"))).collect();
     Ok((results, failures))
 }
 
@@ -200,7 +203,7 @@ async fn run_round(round: u32, clusters: &mut [Cluster], started_us: u64) -> Res
             Ok(connected) => user_limit::load(&cluster.session, scenario, connected, Some(&cluster.cgroups)).await?,
             Err(failure) => Trial::refused(cluster.users, failure),
         };
-        ensure!(!trial.has_violation(), "the integrity check failed on {} nodes: {:?}", cluster.nodes, trial.violations());
+        ensure!(!trial.has_violation(), "the integrity check failed on {}: {:?}", counted(cluster.nodes, "node"), trial.violations());
         anyhow::Ok(Row::new(round, cluster.nodes, &trial))
     });
     let rows = try_join_all(loads).await?;

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::modes::user_limit::Trial;
 use crate::report::file::Benchmark;
-use crate::report::screen::grouped;
+use crate::report::screen::{counted, grouped};
 use crate::report::search::{self, Step};
 use crate::report::table::Table;
 use crate::report::{Figure, RunReport, slow_time};
@@ -136,7 +136,7 @@ impl Benchmark for Results {
         for limit in [Self::estimated_limit, Self::confirmed_limit] {
             for (index, nodes) in sizes.iter().enumerate() {
                 let Some(figure) = limit(self, *nodes) else { continue };
-                let name = format!("{}, {nodes} nodes", figure.name);
+                let name = format!("{}, {}", figure.name, counted(nodes, "node"));
                 let first = limit(self, sizes[0]).filter(|_| index > 0);
                 let ratio = first.map(|first| Figure::gain(format!("{name} ÷ {}", sizes[0]), figure.value / first.value, "times"));
                 figures.push(Figure { name, ..figure });
@@ -164,7 +164,7 @@ impl fmt::Display for Results {
             .number("machine saturated s", |row| row.machine_saturated_s);
         writeln!(f, "{table}")?;
         for Row { nodes, users, failure, .. } in &self.rounds {
-            failure.iter().try_for_each(|failure| writeln!(f, "{nodes} nodes with {users} users: {failure}"))?;
+            failure.iter().try_for_each(|failure| writeln!(f, "{} with {users} users: {failure}", counted(nodes, "node")))?;
         }
         write!(f, "{}", Figure::table(&self.figures()))
     }

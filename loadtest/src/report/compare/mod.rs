@@ -138,7 +138,7 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
                 caveats.push(format!("{name} is not certified: {}", run.generator.reasons.join("; ")));
             }
             if run.verdict == Verdict::Red {
-                caveats.push(format!("{name} is red: it failed its integrity checks"));
+                caveats.push(format!("{name} is red: it failed or did not finish its integrity checks"));
             }
             if slow_time::saturated_s(&run.figures) > 0.0 {
                 caveats.push(format!("{name} saturated the real machine in slow time"));
@@ -177,7 +177,7 @@ fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
     };
     let side_mean = |runs: &[RunReport]| Some(runs.iter().map(cpu_per_delivery).collect::<Option<Samples>>()?.mean());
     let interval = sample::cpu_change([first, second]);
-    Some(row("node CPU per delivery".to_owned(), "CPU µs", (side_mean(first)?, side_mean(second)?), true, interval))
+    Some(row("node CPU per delivery".to_owned(), "µs", (side_mean(first)?, side_mean(second)?), true, interval))
 }
 
 /// Compares a result that has one value per run, by rank only.

@@ -11,32 +11,33 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use markup::Markup;
 
+use super::conclusion::Conclusion;
 use super::diagnosis::Diagnosis;
 use super::screen::grouped;
 use super::sections::{self, Page};
-use super::{RunReport, Verdict, judge, summary};
+use super::{RunReport, summary};
 
 pub use crate::compat::report::page;
 pub use comparison::page as comparison;
+pub(crate) use comparison::page_with as comparison_with;
 
 pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut out = Markup::default();
-    write_head(&mut out, &format!("{} · {} · Hubbub load run", title(report), report.scenario.name));
+    write_head(&mut out, &format!("{} · {} · Hubbub load run", Conclusion::of(report).title(), report.scenario.name));
+    banner(report, diagnosis, &mut out);
+    out.raw("<main>");
     if report.has_only_figures() {
-        out.raw("<header><div>").element("h1", "", &report.mode).element("p", "meta", meta(report)).raw("</div></header><main>");
         tiles::write(report, &mut out);
         out.raw("</main></body></html>\n");
         return out.into_string();
     }
-    banner(report, diagnosis, &mut out);
-    out.raw("<main>");
     if !report.integrity.offences.is_empty() {
         out.paragraph("offences", sections::violations(&report.integrity, usize::MAX).join("\n"));
     }
     sections::notes(report, &mut out);
     tiles::write(report, &mut out);
     sections::thresholds(report, &mut out);
-    sections::diagnosis(diagnosis, &mut out);
+    sections::diagnosis(report, diagnosis, &mut out);
     charts::diagnosis(report, diagnosis, &mut out);
     sections::latencies(report, &mut out);
     charts::latencies(report, &mut out);
@@ -63,27 +64,19 @@ fn write_head(out: &mut Markup, title: &str) {
     out.element("title", "", title).raw("\n<style>").raw(include_str!("style.css")).raw("</style></head><body>\n");
 }
 
-fn title(report: &RunReport) -> &'static str {
-    match report.verdict {
-        Verdict::Red if report.integrity.unfinished.is_some() => "RED: verification did not finish",
-        Verdict::Red => "RED: integrity check failed",
-        Verdict::Green if report.is_cut_short() => "NO RESULT: the run was interrupted",
-        Verdict::Green if report.thresholds.iter().any(|threshold| threshold.met == Some(false)) => "GREEN, but a threshold was missed",
-        Verdict::Green => "GREEN: nothing was lost",
-    }
-}
-
 fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
-    let is_green = report.verdict == Verdict::Green && !report.is_cut_short();
-    out.open("header", if is_green { "" } else { "red" }).raw("<div>").element("h1", "", title(report));
-    if is_green {
+    let conclusion = Conclusion::of(report);
+    out.open("header", conclusion.class()).raw("<div>");
+    if conclusion != Conclusion::Passed {
+        out.element("h1", "", conclusion.title()).paragraph("", summary::failure_reason(report));
+    } else if report.has_only_figures() {
+        out.element("h1", "", &report.mode);
+    } else {
+        out.element("h1", "", conclusion.title());
         out.paragraph("", format!("All {} expected deliveries arrived once and in order.", grouped(report.integrity.due)));
+        out.paragraph("", summary::sentence_with(report, diagnosis));
     }
-    out.paragraph("", summary::sentence_with(report, diagnosis));
     out.paragraph("meta", meta(report));
-    if report.exit_code == judge::NOT_CERTIFIED {
-        out.element("p", "", "A latency threshold was missed, but the harness was too slow to attribute that to the server.");
-    }
     out.raw("</div></header>\n");
 }
 

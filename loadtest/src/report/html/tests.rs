@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::measure::{ActionKind, Tally};
-use crate::report::{Beat, Fault, Moment, Node, NodeMoment, Offence, Offending, Phase, ScenarioEcho, Threshold};
+use crate::report::{Beat, Fault, Moment, Node, NodeMoment, Offence, Offending, Phase, ScenarioEcho, Threshold, Verdict};
 
 fn report() -> RunReport {
     let mut tally = Tally::default();
@@ -15,6 +15,7 @@ fn report() -> RunReport {
     };
     RunReport {
         verdict: Verdict::Green,
+        exit_code: 99,
         scenario: ScenarioEcho { name: "<b>town".into(), toml: "about = \"</pre><script>\"".into(), ..ScenarioEcho::default() },
         server: crate::report::Server { nodes: vec![Node { name: "node & co".into(), ..Node::default() }], ..Default::default() },
         phases: vec![
@@ -32,6 +33,7 @@ fn report() -> RunReport {
 fn failed_report() -> RunReport {
     let mut report = report();
     report.verdict = Verdict::Red;
+    report.exit_code = 1;
     report.integrity.lost = 3;
     let description = "user 7 never got seq 41: \"<img>\"".to_owned();
     report.integrity.offences = vec![Offence { kind: Offending::Lost, room: "r-1".into(), seq: Some(41), what: description }];
@@ -64,10 +66,10 @@ fn failed_run_shows_the_verdict_and_message_first() {
 }
 
 #[test]
-fn passing_run_shows_charts_faults_thresholds_and_certification() {
+fn page_shows_charts_faults_thresholds_and_certification() {
     let page = page(&report());
     for text in [
-        "GREEN, but a threshold was missed",
+        "<h1>THRESHOLD MISSED",
         "Latency by percentile",
         "class=\"fault\"",
         "not measured",
@@ -78,16 +80,7 @@ fn passing_run_shows_charts_faults_thresholds_and_certification() {
     ] {
         assert!(page.contains(text), "the page has no {text}");
     }
-    assert!(!page.contains("header class=\"red\"") && !page.contains("NaN") && !page.contains("inf"));
-}
-
-#[test]
-fn run_that_was_cut_short_has_no_result_in_any_format() {
-    let mut report = RunReport { stopped_s: Some(4.0), ..report() };
-    report.thresholds[0].met = None;
-    for text in [page(&report), crate::report::screen::screen(&report), summary::summary(&report)] {
-        assert!(text.contains("NO RESULT") && !text.contains("GREEN") && !text.contains("MISSED"), "{text}");
-    }
+    assert!(!page.contains("NaN") && !page.contains("inf"));
 }
 
 #[test]

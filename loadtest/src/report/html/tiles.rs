@@ -27,8 +27,14 @@ pub fn write(report: &RunReport, out: &mut Markup) {
     let integrity = &report.integrity;
     let lost = integrity.due.saturating_sub(integrity.delivered);
     if !report.has_only_figures() {
-        let detail = format!("of {} in the whole run", grouped(integrity.due));
-        tile(out, if lost > 0 { "tile missed" } else { "tile" }, "Missing deliveries", &grouped(lost), "", &detail);
+        let (value, detail) = match integrity.unfinished {
+            Some(_) => ("unknown".to_owned(), format!("{} arrived", grouped(integrity.delivered))),
+            None => (grouped(lost), format!("of {} in the whole run", grouped(integrity.due))),
+        };
+        tile(out, if lost > 0 { "tile missed" } else { "tile" }, "Missing deliveries", &value, "", &detail);
+    }
+    if integrity.unknown > 0 {
+        tile(out, "tile missed", "Unanswered requests", &grouped(integrity.unknown), "", "in the whole run");
     }
     if let Some((node, per_delivery)) = report.server.nodes.iter().find_map(|node| Some((node, node.cpu_us_per_delivery?))) {
         let detail = format!("peak memory {} MiB", node.memory_bytes_max >> 20);

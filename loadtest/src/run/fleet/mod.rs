@@ -18,6 +18,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::job::{CoordinatorMessage, Job, WorkerMessage};
 use crate::process::on_own_thread;
+use crate::report::screen::counted;
 use link::{Link, receive_all, send, send_all};
 pub use worker::join;
 use worker::run_and_report;
@@ -111,7 +112,8 @@ impl Fleet {
             let WorkerListener { address, key, .. } = &listener;
             let key = if preset_key().is_some() { format!("\"${KEY_ENV}\"") } else { key.clone() };
             on_instruction(format!(
-                "waiting for {count} workers: start each with `hubbub-bench worker --coordinator {address} --key {key}`"
+                "waiting for {}: start each with `hubbub-bench worker --coordinator {address} --key {key}`",
+                counted(count, "worker")
             ));
             for joined in 0..count {
                 let timed_out = || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());

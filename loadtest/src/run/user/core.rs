@@ -158,6 +158,15 @@ impl Core {
     pub fn in_flight(&self) -> usize {
         self.pending.len()
     }
+    /// The scheduled actions that await a response.
+    pub fn unanswered(&self) -> impl Iterator<Item = (ActionKind, Timing)> {
+        let queries = self.queries.values().filter_map(|query| match *query {
+            Query::Action(kind, timing) => Some((kind, timing)),
+            Query::Page { timing, .. } => Some((ActionKind::Page, timing)),
+            Query::Fill { .. } => None,
+        });
+        self.pending.values().map(|request| (request.kind, request.timing)).chain(queries)
+    }
     /// Returns the reconnect delay if the node requested one. It is zero for a ready connection with pending requests.
     pub fn reconnect_delay(&self) -> Option<Duration> {
         self.requested_delay.map(|delay| if self.pending.is_empty() || !self.ready { delay } else { Duration::ZERO })

@@ -103,6 +103,20 @@ fn ok(request: &ClientEvent, seq: u64) -> ServerEvent {
 }
 
 #[test]
+fn requests_and_queries_are_unanswered_until_their_response() {
+    let mut fixture = Fixture::new();
+    let post = fixture.act(ActionKind::Post);
+    fixture.act(ActionKind::Page);
+    fixture.act(ActionKind::Typing);
+    let kinds = |fixture: &Fixture| fixture.core.unanswered().map(|(kind, _)| kind).collect::<Vec<_>>();
+    assert_eq!(kinds(&fixture), [ActionKind::Post, ActionKind::Page]);
+    let event = fixture.commit(&post[0]);
+    fixture.receive(ServerEvent::Event(event));
+    fixture.receive(ok(&post[0], 2));
+    assert_eq!(kinds(&fixture), [ActionKind::Page]);
+}
+
+#[test]
 fn the_shown_room_follows_actions_and_is_repeated_after_ready() {
     let mut fixture = Fixture::new();
     let show = ClientEvent::Show(client::Show { rooms: vec![room()] });
