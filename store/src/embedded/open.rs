@@ -101,7 +101,11 @@ impl Tables {
         let opened = std::thread::scope(|scope| {
             let open = || {
                 lower_priority();
-                Self::open_database(&path, cache_bytes, memtable_bytes, workers)
+                let open_at = |path: &Path| Self::open_database(path, cache_bytes, memtable_bytes, workers);
+                if !path.try_exists()? {
+                    create_atomically(folder, open_at)?;
+                }
+                open_at(&path)
             };
             scope.spawn(open).join()
         });
@@ -150,6 +154,18 @@ impl Tables {
         let key = layout::counter_key(name);
         batch.insert(&self.journal, &key[..], layout::encode_number(&key, number));
     }
+}
+
+/// fjall can neither open nor finish a database whose creation was interrupted, so a new one gets its name only when it is whole.
+fn create_atomically(folder: &Path, open_at: impl Fn(&Path) -> fjall::Result<Tables>) -> fjall::Result<()> {
+    let path = database_folder(folder);
+    let unfinished = path.with_extension("new");
+    if unfinished.try_exists()? {
+        std::fs::remove_dir_all(&unfinished)?;
+    }
+    drop(open_at(&unfinished)?);
+    std::fs::rename(unfinished, path)?;
+    Ok(File::open(folder)?.sync_all()?)
 }
 
 /// Limits this thread and those it spawns to about a third of a normal CPU share. No request waits for them until they are far behind.
