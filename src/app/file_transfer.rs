@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, ensure};
-use features::files::{Storage, absent_files, is_archive, require_unshared};
+use anyhow::{Context, bail, ensure};
+use features::files::{Storage, absent_files, encrypt_files, is_archive, require_own_plaintext, require_unshared};
 use schema::InstallationId;
 use schema::record::Table;
 use store::{BackupSummary, Records};
@@ -16,6 +16,8 @@ use crate::backup::storage::{DIRECTORY, bulk_storage, existing_storage, open_dir
 use crate::backup::{Backup, Backups, Location, Progress, Request};
 pub use crate::compat::file_transfer::{restore, with_shared_files};
 use crate::config::Config;
+
+const INCOMPLETE: &str = "the copy is incomplete; run the same command again to resume";
 
 /// Adds the files to a backup of the store. Unlike [`Backups`] with records, it fails if one is deleted meanwhile.
 pub fn with_files(backup: Backup, config: &Config) -> Backup {
@@ -82,7 +84,7 @@ pub(crate) async fn claim_storage(config: &Config, installation: InstallationId)
     }
 }
 
-/// Copies from the source's own directory to the target's storage. Files that are there already get the target's encryption in place.
+/// Copies from the source's own directory to the target's storage. With a `target_key`, that storage then holds no unencrypted file.
 pub async fn copy(
     source_data_dir: &Path,
     source_key: Option<[u8; 32]>,
@@ -90,20 +92,42 @@ pub async fn copy(
     target_key: Option<[u8; 32]>,
 ) -> anyhow::Result<()> {
     let local = source_data_dir.join(DIRECTORY);
-    let storage = bulk_storage(target)?;
-    let source = match &storage {
-        _ if local.try_exists()? && !open_directory(&local, 0)?.files().await?.is_empty() => open_directory(&local, 0)?,
-        Some(storage) if target_key.is_some() => {
-            if source_key.is_none() {
-                require_unshared(storage).await.context("cannot encrypt the files in place")?;
-            }
-            storage.clone()
-        }
-        _ => return Ok(()),
+    let has_local = local.try_exists()? && !open_directory(&local, 0)?.files().await?.is_empty();
+    let Some(storage) = bulk_storage(target)? else {
+        ensure!(!has_local, "the data includes files; set files.s3_bucket or a shared files.dir, and run the same command again");
+        return Ok(());
     };
-    let storage = storage.context("the data includes files; set files.s3_bucket or a shared files.dir, and run the same command again")?;
-    let copied = transfer(&source.with_key(source_key), &storage.with_key(target_key)).await;
-    copied.context("the copy is incomplete; run the same command again to resume")
+    let storage = storage.with_key(target_key);
+    let has_plain = target_key.is_some() && !storage.plain_files().await.context("cannot list the files")?.is_empty();
+    if has_plain {
+        require_unshared(&storage).await.context("cannot encrypt the files in place")?;
+    }
+    // This precedes all changes, which would otherwise divide the files between two keys. Copying checks only the objects that it meets.
+    if target_key.is_some() && target_key != source_key && (has_plain || !has_local) {
+        let mut progress = Progress::new("checking");
+        storage.require_own_objects(&mut |bytes| progress.set(bytes)).await.context(INCOMPLETE)?;
+    }
+    if has_local {
+        transfer(&open_directory(&local, 0)?.with_key(source_key), &storage).await.context(INCOMPLETE)?;
+    }
+    if has_plain {
+        let mut progress = Progress::new("encrypting");
+        let report = encrypt_files(&storage, None, |bytes| progress.set(bytes)).await.context(INCOMPLETE)?;
+        if let Some(reason) = report.failed.values().next() {
+            bail!(
+                "the copy is incomplete, because files cannot be encrypted: {} in all; {reason}; replace it from a backup, or delete it \
+                 and add --allow-missing",
+                report.failed.len()
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Fails if an encrypting [`copy`] would take another installation's files from it.
+pub(crate) async fn ensure_encryptable(records: &dyn Records, config: &Config) -> anyhow::Result<()> {
+    let Some(storage) = existing_storage(config)? else { return Ok(()) };
+    require_own_plaintext(records, &storage).await.context("cannot encrypt the files in place")
 }
 
 /// Fails unless [`copy`] would leave every finished file that `records` name in the configured storage.

@@ -162,12 +162,14 @@ pub enum StoreCommand {
         #[arg(required = true, value_name = "WORD")]
         words: Vec<String>,
     },
-    /// Read every file in the node's file storage, and list those that are missing or damaged
+    /// Read every file in the node's file storage, and report those that are missing, damaged, or unencrypted in an encrypted store
     CheckFiles {
         /// Accept the storage as the installation's although it lacks files, so that uploads, deletions and erasures go on
         #[arg(long)]
         allow_missing: bool,
     },
+    /// Encrypt the files that an encrypted store's file storage holds unencrypted; nodes can keep running
+    EncryptFiles,
     /// Remove deleted data from the files of a stopped embedded store or store process now
     Scrub,
     /// Repair a stopped embedded store or store process that refuses to start, keep every intact message, and list what is lost

@@ -1,4 +1,4 @@
-//! `hubbub backup`, `hubbub backup verify` and `hubbub store check-files`.
+//! `hubbub backup` and `hubbub backup verify`.
 
 use std::fs::{DirBuilder, Permissions};
 use std::io::{IsTerminal, Write};
@@ -122,31 +122,17 @@ async fn verify(from: &Path, allow_missing: bool, config: &Config, json: bool) -
     Ok(())
 }
 
-pub async fn check_files(connection: &AdminConnection, allow_missing: bool, json: bool) -> anyhow::Result<()> {
-    let spinner = spinner(connection);
-    let response = connection.execute(AdminCommand::CheckFiles { allow_missing }).await?;
-    drop(spinner);
-    let AdminResponse::FilesChecked(check) = &response else { bail!("unexpected response; the node may run a different version") };
-    list(&check.missing);
-    output::print_response(&response, None, json);
-    ensure!(
-        allow_missing || check.missing.is_empty(),
-        "files are missing or damaged; check the storage or copy them from a backup, or add --allow-missing to accept the storage as it is"
-    );
-    Ok(())
-}
-
 pub fn warn(report: &Report) {
     report.warnings.iter().for_each(|warning| eprintln!("hubbub: {warning}"));
     list(&report.missing);
 }
 
-fn list(missing: &Defects) {
+pub fn list(missing: &Defects) {
     missing.iter().for_each(|(file, defect)| eprintln!("hubbub: file {file} is {defect}"));
 }
 
 /// An offline command shows the progress of the work itself.
-fn spinner(connection: &AdminConnection) -> Option<ProgressBar> {
+pub fn spinner(connection: &AdminConnection) -> Option<ProgressBar> {
     let AdminConnection::Online(_) = connection else { return None };
     let style = ProgressStyle::with_template("{spinner} {elapsed}; the server logs its progress").ok()?;
     let spinner = ProgressBar::new_spinner().with_style(style).with_finish(ProgressFinish::AndClear);

@@ -159,6 +159,7 @@ fn is_added_read(command: &AddedCommand) -> bool {
     match command {
         AddedCommand::RepairRoom(request) => request.is_dry_run,
         AddedCommand::UserApiKeys { .. } | AddedCommand::MasterKeys { .. } | AddedCommand::InvitationDeliveries { .. } => true,
+        AddedCommand::PlainFiles {} | AddedCommand::EncryptFiles {} => true,
         AddedCommand::KeepOnlyMasterKey { .. } | AddedCommand::QueueInvitations(_) | AddedCommand::ResumeOutbound {} => false,
     }
 }

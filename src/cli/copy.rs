@@ -13,7 +13,8 @@ use store::copy::{Sums, compare, completion, copy};
 use store::encryption::{Encrypted, Keys, keyring};
 use store::{Embedded, Records};
 
-use super::output;
+use super::copy_keyring::SavedKeyring;
+use super::{check_files, output};
 use crate::admin::client;
 use crate::app::{self, data};
 use crate::config::{Backend, Config};
@@ -51,12 +52,18 @@ pub async fn run(CopyArgs { from, to, into, allow_missing }: CopyArgs, config: &
     target.node.data_dir = into.unwrap_or_else(|| data_dir.clone());
     let copied = transfer(config, &target, !allow_missing).await?;
     report(&copied, json);
+    if copied.encrypts {
+        eprintln!("hubbub: {} is not encrypted; delete it once you have checked the copy", data::store_dir(data_dir).display());
+        check_files::warn_of_old_directory(data_dir).await;
+    }
     Ok(())
 }
 
 pub struct Copied {
     sums: Sums,
     elapsed: Duration,
+    /// Whether only the destination is encrypted.
+    encrypts: bool,
 }
 
 /// Copies the embedded store in `config`'s data directory and verifies the result. Nodes refuse the destination until then.
@@ -64,75 +71,94 @@ pub struct Copied {
 /// With `requires_files`, the target's file storage must then have every file.
 pub async fn transfer(config: &Config, target: &Config, requires_files: bool) -> anyhow::Result<Copied> {
     let data_dir = &config.node.data_dir;
-    let (source, source_keys) = open_flushed_source(config).await?;
+    let shown = client::display_path(data_dir);
+    ensure!(data::store_dir(data_dir).exists(), "there is no data in {shown}; set node.data_dir to the source directory");
+    let has_key = target.encryption.master_key()?.is_some();
     let records = data::open_records(target).await?;
-    let encrypts = source_keys.is_none() && target.encryption.master_key()?.is_some();
+    // `begin` refuses a used destination, unless it is this very copy.
+    completion::reserve(&*records).await?;
+    let (source, source_keys) = open_flushed_source(config).await?;
+    let encrypts = source_keys.is_none() && has_key;
     let bar = progress("read");
     let identity = completion::begin(&source, &*records, encrypts, |count| bar.inc(count as u64)).await?;
     bar.finish_and_clear();
-    let (target_records, target_keys) = destination(records, target, source_keys.clone()).await?;
+
+    // Encrypted rows are copied as they are, with their keyring.
+    let saved_keyring = SavedKeyring::new(data_dir);
+    let target_keys = if encrypts { saved_keyring.unlock(&*records, target).await? } else { source_keys.clone() };
+    let records = with_keys(records, target_keys.clone().filter(|_| encrypts));
     let checkpoint = Checkpoint::new(data_dir, &identity.id.to_string());
-    let started = Instant::now();
-    if !identity.is_complete() {
-        let bar = progress("copied");
-        let copied = copy(&source, &*target_records, checkpoint.read(), |last, count| {
-            checkpoint.write(last);
-            bar.inc(count as u64);
-        });
-        copied.await.context(INCOMPLETE)?;
-        bar.finish_and_clear();
-    }
-    let elapsed = started.elapsed();
-    let bar = progress("compared");
-    let (source_sums, target_sums) = compare(&source, &*target_records, |count| bar.inc(count as u64)).await.context(INCOMPLETE)?;
-    bar.finish_and_clear();
-    let differing = source_sums.iter().filter(|(table, sum)| target_sums.get(table) != Some(sum));
-    let differing: Vec<&str> = differing.map(|(table, _)| table.name()).collect();
-    if !differing.is_empty() {
-        checkpoint.remove();
-        let remedy = if identity.is_complete() { "the destination has been used since it was copied" } else { INCOMPLETE };
-        bail!("verification found differences in {}; {remedy}", differing.join(", "));
-    }
+    let (sums, elapsed) = copy_rows(&source, &*records, &checkpoint, identity.is_complete()).await?;
+
     let [source_key, target_key] = [&source_keys, &target_keys].map(|keys| keys.as_ref().map(|keys| keys.derive("files")));
-    // This comes first, because files that are encrypted in place are lost to the source.
+    // The checks come first, because files that are encrypted in place are lost to the source.
+    let source_records = with_keys(source.clone(), source_keys);
     if requires_files {
-        let mut records: Arc<dyn Records> = source.clone();
-        if let Some(keys) = source_keys {
-            records = Arc::new(Encrypted::new(records, keys));
-        }
-        app::file_transfer::ensure_present(&*records, data_dir, target).await?;
+        app::file_transfer::ensure_present(&*source_records, data_dir, target).await?;
+    }
+    if target_key.is_some() {
+        app::file_transfer::ensure_encryptable(&*source_records, target).await?;
+    }
+    if encrypts {
+        saved_keyring.save(&*records).await?;
     }
     app::file_transfer::copy(data_dir, source_key, target, target_key).await?;
     app::binding::record_source(&*source, data_dir).await?;
-    completion::finish(&*target_records).await.context(INCOMPLETE)?;
+    completion::finish(&*records).await.context(INCOMPLETE)?;
     checkpoint.remove();
-    Ok(Copied { sums: source_sums, elapsed })
+    if encrypts {
+        saved_keyring.remove()?;
+    }
+    Ok(Copied { sums, elapsed, encrypts })
 }
 
-/// Encrypted rows are copied as they are, with their keyring. Plain rows are encrypted on the way if a key is configured.
-async fn destination(
-    mut records: Arc<dyn Records>,
-    target: &Config,
-    source_keys: Option<Arc<Keys>>,
-) -> anyhow::Result<(Arc<dyn Records>, Option<Arc<Keys>>)> {
-    if source_keys.is_some() {
-        return Ok((records, source_keys));
+fn with_keys(records: Arc<dyn Records>, keys: Option<Arc<Keys>>) -> Arc<dyn Records> {
+    match keys {
+        Some(keys) => Arc::new(Encrypted::new(records, keys)),
+        None => records,
     }
-    let keys = data::unlock(&*records, target).await.context("cannot use the destination")?;
-    if let Some(keys) = &keys {
-        records = Arc::new(Encrypted::new(records, keys.clone()));
+}
+
+/// Returns the verified checksums, and the time spent on writing. A complete destination is only compared.
+async fn copy_rows(
+    source: &Embedded,
+    target: &dyn Records,
+    checkpoint: &Checkpoint,
+    is_complete: bool,
+) -> anyhow::Result<(Sums, Duration)> {
+    let mut elapsed = Duration::ZERO;
+    let mut done = checkpoint.read();
+    loop {
+        if !is_complete {
+            let started = Instant::now();
+            let bar = progress("copied");
+            let copied = copy(source, target, done.clone(), |last, count| {
+                checkpoint.write(last);
+                bar.inc(count as u64);
+            });
+            copied.await.context(INCOMPLETE)?;
+            bar.finish_and_clear();
+            elapsed += started.elapsed();
+        }
+        let bar = progress("compared");
+        let (source_sums, target_sums) = compare(source, target, |count| bar.inc(count as u64)).await.context(INCOMPLETE)?;
+        bar.finish_and_clear();
+        let differing = source_sums.iter().filter(|(table, sum)| target_sums.get(table) != Some(sum));
+        let differing: Vec<&str> = differing.map(|(table, _)| table.name()).collect();
+        if differing.is_empty() {
+            return Ok((source_sums, elapsed));
+        }
+        checkpoint.remove();
+        // A crash can lose rows that the destination had accepted before the checkpoint, so a resumed copy starts again once.
+        if done.take().is_none() || is_complete {
+            let remedy = if is_complete { "the destination has been used since it was copied" } else { INCOMPLETE };
+            bail!("verification found differences in {}; {remedy}", differing.join(", "));
+        }
     }
-    Ok((records, keys))
 }
 
 /// Opens the source store and flushes its journal, so that the records contain every event.
 async fn open_flushed_source(config: &Config) -> anyhow::Result<(Arc<Embedded>, Option<Arc<Keys>>)> {
-    let data_dir = &config.node.data_dir;
-    ensure!(
-        data::store_dir(data_dir).exists(),
-        "there is no data in {}; set node.data_dir to the source directory",
-        client::display_path(data_dir)
-    );
     let store = data::open_own_embedded(config).await.context("cannot use the source")?;
     let mut source = config.clone();
     if !keyring::is_encrypted(&*store).await? {
@@ -140,12 +166,11 @@ async fn open_flushed_source(config: &Config) -> anyhow::Result<(Arc<Embedded>, 
     }
     let opened = data::from_embedded(store.clone(), &source).await?;
     let keys = opened.keys.clone();
-    let handler = app::offline_handler_with(&source, opened).await?;
-    handler.node.flush().await?;
+    app::offline_node(&source, &opened).await?.flush().await?;
     Ok((store, keys))
 }
 
-fn report(Copied { sums, elapsed }: &Copied, json: bool) {
+fn report(Copied { sums, elapsed, .. }: &Copied, json: bool) {
     let total: u64 = sums.values().map(|sum| sum.rows).sum();
     output::print(&match json {
         true => format!("{}\n", serde_json::json!({ "rows": total, "tables": sums.len(), "copied_ms": elapsed.as_millis() as u64 })),

@@ -8,10 +8,12 @@ mod api_keys;
 mod args;
 mod backup;
 mod binding;
+mod check_files;
 mod cluster;
 mod config_command;
 mod connection;
 mod copy;
+mod copy_keyring;
 mod encryption;
 mod erasure;
 mod export;
@@ -202,8 +204,13 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         }
         Command::Store { command: StoreCommand::CheckFiles { allow_missing } } => {
             let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
-            let checked = backup::check_files(&connection, allow_missing, cli.json).await;
+            let checked = check_files::check(&connection, &loaded.config.node.data_dir, allow_missing, cli.json).await;
             return connection.close().await.and(checked);
+        }
+        Command::Store { command: StoreCommand::EncryptFiles } => {
+            let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
+            let encrypted = check_files::encrypt(&connection, cli.json).await;
+            return connection.close().await.and(encrypted);
         }
         Command::Completions { .. } => return Ok(()),
         Command::User { command } => args::user_admin_command(command)?,

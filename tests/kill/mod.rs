@@ -1,6 +1,7 @@
 //! Fifty users post in twenty rooms while the node is repeatedly killed with -9. Their clients reconnect, and at the end the history
 //! checker must find no violation. `HUBBUB_KILLS=500` raises the number of kills from the default of ten.
 
+mod commands;
 mod limited_cpu;
 
 use std::path::Path;

@@ -20,6 +20,7 @@ mod name;
 mod permits;
 mod personal;
 mod photo;
+mod plaintext;
 mod quota;
 mod removal;
 mod rows;
@@ -51,6 +52,8 @@ pub use folder::ignore::IgnoreRules;
 pub use folder::path;
 pub use health::is_known_storage;
 pub use links::{Content, Variant};
+#[doc(hidden)]
+pub use plaintext::{EncryptionReport, encrypt_files, require_own_plaintext};
 pub use upload::{Destination, NewUpload, is_archive};
 
 use crate::platform::fault::Fault;

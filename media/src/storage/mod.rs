@@ -12,6 +12,7 @@ mod connector;
 mod content_md5;
 mod identity;
 mod objects;
+mod plaintext;
 mod read;
 mod scratch;
 mod transfer;

@@ -46,10 +46,10 @@ impl Storage {
     ///
     /// Errors: `NotFound`, and `InvalidData` for a damaged part.
     pub async fn fetch_part(&self, name: PartName, length: Option<u32>) -> io::Result<(String, Bytes)> {
-        let likely = self.key.is_some();
-        let (encrypted, stored) = match self.get_object(&name.object(likely)).await {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => (!likely, self.get_object(&name.object(!likely)).await?),
-            stored => (likely, stored?),
+        let (encrypted, stored) = match self.get_part(name).await {
+            // The part may have been encrypted in place between the two lookups.
+            Err(error) if error.kind() == io::ErrorKind::NotFound && self.key.is_some() => self.get_part(name).await?,
+            found => found?,
         };
         let cipher = self.cipher(name);
         let verify = move || {
@@ -60,6 +60,15 @@ impl Storage {
             }
         };
         tokio::task::spawn_blocking(verify).await?
+    }
+
+    /// Returns whether the part's object is encrypted, and its bytes.
+    async fn get_part(&self, name: PartName) -> io::Result<(bool, Bytes)> {
+        let likely = self.key.is_some();
+        match self.get_object(&name.object(likely)).await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok((!likely, self.get_object(&name.object(!likely)).await?)),
+            stored => Ok((likely, stored?)),
+        }
     }
 
     pub async fn has_object(&self, name: &str) -> io::Result<bool> {

@@ -39,7 +39,11 @@ impl Storage {
     }
 
     async fn read_part(self, name: PartName, range: Range<u64>, is_whole: bool) -> io::Result<ByteStream> {
-        let reader = self.open_part(name, range, is_whole).await?;
+        let reader = match self.open_part(name, range.clone(), is_whole).await {
+            // The part may have been encrypted in place between the two lookups.
+            Err(error) if error.kind() == io::ErrorKind::NotFound && self.key.is_some() => self.open_part(name, range, is_whole).await?,
+            reader => reader?,
+        };
         Ok(stream::try_unfold(reader, PartReader::advance).boxed())
     }
 

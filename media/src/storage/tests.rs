@@ -63,6 +63,42 @@ async fn a_copy_in_place_replaces_plain_parts() {
 }
 
 #[tokio::test]
+async fn encrypting_a_part_also_removes_its_interrupted_writes() {
+    let (directory, plain) = filled(None).await;
+    let storage = plain.with_key(Some([1; 32]));
+    for part in [1, 9] {
+        std::fs::write(directory.path().join(PartName { file: FILE, part }.object(false) + "#1"), "secret").unwrap();
+    }
+    let parts = storage.plain_files().await.unwrap().remove(&FILE).unwrap();
+    assert_eq!(parts, [1, 2, 3, 9].into());
+    for part in parts {
+        storage.encrypt_part(PartName { file: FILE, part }).await.unwrap();
+        assert!(read_range(&storage, 0..SIZE).await.unwrap() == content());
+    }
+    assert!(storage.plain_files().await.unwrap().is_empty());
+    assert_eq!(std::fs::read_dir(directory.path().join(FILE.to_string())).unwrap().count(), PARTS.len());
+}
+
+#[tokio::test]
+async fn a_plain_part_gives_way_only_to_a_whole_encrypted_copy() {
+    let (directory, plain) = filled(None).await;
+    let storage = plain.clone().with_key(Some([1; 32]));
+    let name = PartName { file: FILE, part: 1 };
+    let path = directory.path().join(name.object(false));
+    for (key, length) in [([2; 32], 600_000), ([1; 32], cipher::CHUNK_BYTES), ([1; 32], 0)] {
+        plain.clone().with_key(Some(key)).put(name, content().slice(..length)).await.unwrap();
+        assert_eq!(storage.encrypt_part(name).await.unwrap_err().kind(), io::ErrorKind::InvalidData);
+        assert!(path.exists());
+    }
+    storage.put(name, content().slice(..600_000)).await.unwrap();
+    let mut damaged = std::fs::read(&path).unwrap();
+    damaged[0] ^= 1;
+    std::fs::write(&path, damaged).unwrap();
+    storage.encrypt_part(name).await.unwrap();
+    assert!(!path.exists() && read_range(&storage, 0..SIZE).await.unwrap() == content());
+}
+
+#[tokio::test]
 async fn pruning_spares_listed_and_recent_parts() {
     let (_directory, storage) = filled(None).await;
     storage.prune(FILE, &[], 0).await.unwrap();

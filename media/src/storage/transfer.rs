@@ -52,6 +52,9 @@ impl Storage {
         if in_place && cipher.is_some() && self.key != target.key {
             return Err(io::Error::other("files cannot be re-encrypted in place; configure a new directory or bucket"));
         }
+        if in_place && path != object.location {
+            return target.encrypt_part(name).await;
+        }
         if !target.has_object(path.as_ref()).await? {
             let stored = match self.objects.get(&object.location).await {
                 // The file was deleted after the listing.
@@ -66,9 +69,27 @@ impl Storage {
         } else if target.key.is_some() && target.key != self.key {
             target.require_own_key(name).await?;
         }
-        if in_place && path != object.location {
-            self.objects.delete(&object.location).await?;
+        Ok(object.size)
+    }
+
+    /// Fails unless this storage's key opens every encrypted object. Reports the running total of their sizes.
+    #[doc(hidden)]
+    pub async fn require_own_objects(&self, progress: &mut (dyn FnMut(u64) + Send)) -> io::Result<()> {
+        let storage = self.clone();
+        let checks = self.objects.list(None).map(move |object| storage.clone().check_object(object));
+        let mut checks = checks.buffer_unordered(PARALLEL_PARTS).boxed();
+        let mut total = 0;
+        while let Some(bytes) = checks.try_next().await? {
+            total += bytes;
+            progress(total);
         }
+        Ok(())
+    }
+
+    async fn check_object(self, object: object_store::Result<ObjectMeta>) -> io::Result<u64> {
+        let object = object?;
+        let Some((name, true)) = PartName::parse(&object.location) else { return Ok(0) };
+        self.require_own_key(name).await?;
         Ok(object.size)
     }
 

@@ -151,6 +151,10 @@ pub enum AddedCommand {
     InvitationDeliveries { users: Vec<UserId> },
     /// Ends the pause of `hubbub restore --pause-outbound`, if there is one.
     ResumeOutbound {},
+    /// Counts the unencrypted files in the node's file storage. The response is a single chunk, `null` unless the store is encrypted.
+    PlainFiles {},
+    /// Encrypts those files in place. The response is a single chunk.
+    EncryptFiles {},
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -111,6 +111,9 @@ impl ExecuteCommand for AdminHandler {
                 super::audit::Entry::named("resume_outbound").record(self, &AdminResponse::Done {}).await;
                 Ok(AdminResponse::Done {})
             }
+            AddedCommand::PlainFiles {} | AddedCommand::EncryptFiles {} => {
+                Err(Refused::new(ErrorCode::BadRequest, "this command is available only on the admin socket and the command line"))
+            }
         }
     }
 }

@@ -138,6 +138,10 @@ impl Backups {
         to.put(index::NAME, json.into()).await?;
         to.finish(manifest).await?;
         report.warnings.extend(plan.warnings());
+        let is_plain = |object: &String| PartName::of_object(object).is_some_and(|name| name.object(false) == *object);
+        if plan.is_encrypted() && index.objects.keys().any(is_plain) {
+            report.warnings.push("the backup holds unencrypted files; run `hubbub store encrypt-files`, and back up again".into());
+        }
         report.bytes += index.objects.values().map(|checksum| checksum.bytes).sum::<u64>();
         Ok(Report { files: index.files(), missing: index.missing, ..report })
     }

@@ -1,13 +1,14 @@
 // A restore or a store copy into file storage that another store has used loses no files.
 
 import { randomBytes } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, utimesSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { runCommand } from '../src/command';
 import { FileClient } from '../src/files';
 import { HubbubNode } from '../src/node';
+import { Bucket } from './support/bucket';
 
 interface Original {
   node: HubbubNode;
@@ -90,5 +91,28 @@ test.each(['bucket', 'data/files'])('a store copy refuses files in %s that an ea
   await copy('rehearsal');
   await expect(copy('final')).rejects.toThrow('encrypted for another store');
   node.env.HUBBUB_NODE_DATA_DIR = join(node.directory, 'rehearsal');
+  expect(await runCommand(node, ['store', 'check-files'])).toContain('checked 1 files');
+});
+
+test('an encrypting copy leaves no plaintext in a bucket, and plaintext that appears later is found and encrypted', async () => {
+  const { node, storage, file } = await startWithFile();
+  await node.kill();
+  const bucket = await Bucket.start();
+  onTestFinished(() => bucket.stop());
+  bucket.isUnlocked = true;
+  const part = readdirSync(join(storage, file))[0]!;
+  const upload = (): unknown => bucket.objects.set(`/files/${file}/${part}`, readFileSync(join(storage, file, part)));
+  const objects = (): string[] => [...bucket.objects.keys()].filter((name) => name.includes(file));
+  upload();
+  Object.assign(node.env, bucket.env, { HUBBUB_ENCRYPTION_KEY: randomBytes(32).toString('base64') });
+  await runCommand(node, ['store', 'copy', '--to', 'embedded', '--into', join(node.directory, 'encrypted')]);
+  expect(objects()).toEqual([`/files/${file}/${part}.enc`]);
+
+  node.env.HUBBUB_NODE_DATA_DIR = join(node.directory, 'encrypted');
+  bucket.objects.clear();
+  upload();
+  await expect(runCommand(node, ['store', 'check-files'])).rejects.toThrow('hubbub store encrypt-files');
+  await runCommand(node, ['store', 'encrypt-files']);
+  expect(objects()).toEqual([`/files/${file}/${part}.enc`]);
   expect(await runCommand(node, ['store', 'check-files'])).toContain('checked 1 files');
 });

@@ -23,7 +23,9 @@ const refusal = (status: number, code: string): Reply => xml(`<Error><Code>${cod
 export class Bucket {
   /** Sees every request. */
   fault: ((request: IncomingMessage) => Fault | undefined) | undefined;
-  private readonly objects = new Map<string, Buffer>();
+  /** Whether objects can be deleted. */
+  isUnlocked = false;
+  readonly objects = new Map<string, Buffer>();
   private readonly server = createServer((request, response) => void this.serve(request, response).catch(() => response.destroy()));
 
   static async start(): Promise<Bucket> {
@@ -61,6 +63,10 @@ export class Bucket {
     const { pathname, searchParams } = new URL(url!, 'http://127.0.0.1');
     if (searchParams.has('list-type')) return this.list(`${pathname}/`, searchParams.get('prefix') ?? '');
     if (method === 'GET' || method === 'HEAD') return this.read(pathname, headers.range);
+    if (method === 'DELETE' && this.isUnlocked) {
+      this.objects.delete(pathname);
+      return xml('', 204);
+    }
     if (method !== 'PUT') return refusal(403, 'AccessDenied');
     const source = headers['x-amz-copy-source'];
     if (headers['content-md5'] !== (source ? undefined : md5(content))) return refusal(400, 'InvalidRequest');
