@@ -50,6 +50,23 @@ async function ticket(name: string, ...others: string[]) {
   return { room, ada, sam, post, chat: await open(`view="conversation" room="${room}"`, ada) };
 }
 
+test('messages with only custom data have no bubble and no preview', async () => {
+  const { room, ada, sam, post, chat } = await ticket('events');
+  const events = (count: number) =>
+    backend.server.postBatch(range(1, count).map((n) => ({ room, user: sam, custom: { n }, silent: true })));
+  await post('Ready?');
+  await events(150);
+  const { page } = (await open('view="inbox"', ada)).tab;
+  await page.getByRole('button', { name: /events.*Ready\?/ }).click();
+  await page.getByRole('log').getByText('Ready?').waitFor();
+  await post('Good game');
+  await events(2);
+  await eventually(() => chat.texts()).toEqual(['Ready?', 'Good game']);
+  await page.getByRole('button', { name: /events.*Good game/ }).waitFor();
+  await picture(chat.tab, 'components-custom-only');
+  expect(await chat.rows.count()).toBe(2);
+});
+
 test('a member reads Markdown, reacts, reports, edits and deletes', async () => {
   const { room, ada, post, chat } = await ticket('actions');
   await post(`Hello <@${ada}>, see **[the guide](https://example.org)** and ||this|| <img src=x> [x](javascript:alert(1))`);

@@ -2,7 +2,7 @@
 
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Backend } from '../src/backend';
+import { Backend, range } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { picture } from '../src/look';
 
@@ -30,4 +30,25 @@ test('a system message has its own author and follows edits, and an edit of cust
   await picture(tab, 'system-message');
   expect(await tab.texts).toEqual(['Order 42 has shipped']);
   expect(await tab.list.innerText()).not.toContain('Someone');
+});
+
+test('messages with only custom data have no row, and do not keep the room unread', async () => {
+  const { server, admin } = backend;
+  const { id: user } = await server.upsertUser({ external_id: 'ben', display: 'Ben' });
+  const room = await backend.room(admin, { id: user });
+  const events = (count: number) => server.postBatch(range(1, count).map((n) => ({ room, user, custom: { n }, silent: n > 1 })));
+  await server.post({ room, user, text: 'Ready?' });
+  await events(3);
+  await server.post({ room, user, text: 'Good game' });
+  await events(150);
+  const tab = await Tab.signedIn(browser, backend.node.url, admin);
+  await tab.enter(room);
+  await eventually(() => tab.texts).toEqual(['Ready?', 'Good game']);
+  await events(2);
+  await server.postSystemMessage(room, { text: 'Round 2 has started', silent: true });
+  await tab.message('Round 2').waitFor();
+  await server.post({ room, user, custom: { last: true } });
+  await eventually(async () => (await backend.client(admin.access).rest.room(room)).unread).toBe(0);
+  await picture(tab, 'custom-only');
+  expect(await tab.list.locator('article').count()).toBe(3);
 });
