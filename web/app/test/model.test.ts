@@ -2,7 +2,7 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EMPTY_LOG, mergePage, type Entry, type Event, type EventBody } from '@hubbub/sdk';
+import { apply, EMPTY_LOG, mergePage, type Entry, type Event, type EventBody } from '@hubbub/sdk';
 import { completing, fromWire, score, toWire } from '../src/model/compose';
 import { listed, withMember } from '../src/model/members';
 import { pendingMarks, pendingPosts } from '../src/model/overlay';
@@ -27,6 +27,16 @@ test('a message with only custom data has no row, and a silent one does not star
   const data = (seq: number) => event(seq, BEN, { message: { text: '', custom: { loot: 7 } } });
   const silent = event(3, BEN, { message: { text: 'Round 2', silent: true } });
   expect(kinds(rowsOf([data(2), silent, data(4), said(5, BEN)], 2, ANN).rows)).toEqual(['day', 'first', 'new', 'first']);
+});
+
+test('a message with only custom data gets a row when an edit gives it text', () => {
+  const events = [event(2, BEN, { message: { text: '', custom: { a: 1 } } }), event(3, BEN, { edit: { target: 2, text: 'abuse' } })];
+  const before = rowsOf(events.slice(0, 1), null, ANN);
+  const { marks } = events.reduce(apply, EMPTY_LOG);
+  expect(before.rows).toEqual([]);
+  expect(kinds(rowsOf(events, null, ANN, before, marks).rows)).toEqual(['day', 'first']);
+  // A page of history can bring the edit without its event.
+  expect(kinds(rowsOf(before.events, null, ANN, before, marks).rows)).toEqual(['day', 'first']);
 });
 
 test('the "New" line stands before the first unread message of somebody else, once', () => {

@@ -24,7 +24,13 @@ export function progressOf(
   if (from < span.from && (state.unread_from != null || messagesBefore > state.read_ordinal)) return null;
   let read: Event | null = null;
   for (const event of span.events.slice(indexAt(span, from))) {
-    if (messageOf(event) && event.user !== me && !seen.has(event.seq) && !isHidden(event, span.events) && !marksOf(log, event.seq).deleted)
+    if (
+      messageOf(event) &&
+      event.user !== me &&
+      !seen.has(event.seq) &&
+      !isHidden(event, span.events, log.marks) &&
+      !marksOf(log, event.seq).deleted
+    )
       return { read, next: event };
     read = event;
   }

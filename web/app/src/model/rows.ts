@@ -1,8 +1,8 @@
 // From a span of events to the rows of the list: day lines, sender groups, system lines, the "New" line. Pure.
 
-import { messageOf, type Event } from '@hubbub/sdk';
+import { EMPTY_LOG, messageOf, type Event, type RoomLog } from '@hubbub/sdk';
 import { changeOf, isImportSetup, knownAfter, type Change, type Known } from './changes';
-import { isHidden } from './threads';
+import { isHidden, isTextless } from './threads';
 import { isTurnover } from './turnover';
 
 export type Row =
@@ -16,6 +16,7 @@ export type Row =
 export interface Rows {
   readonly rows: readonly Row[];
   readonly events: readonly Event[];
+  readonly marks: RoomLog['marks'];
   readonly newFrom: number | null;
   readonly me: string;
   /** What the next event is compared with. */
@@ -38,16 +39,16 @@ const dayOf = (at: number): string => {
 };
 
 /** The rows of `events`; takes over those of `before` when it only grew at its end. */
-export function rowsOf(events: readonly Event[], newFrom: number | null, me: string, before?: Rows): Rows {
+export function rowsOf(events: readonly Event[], newFrom: number | null, me: string, before?: Rows, marks: RoomLog['marks'] = EMPTY_LOG.marks): Rows {
   const grown = before && before.newFrom === newFrom && before.me === me && before.events.length > 0 && before.events.length <= events.length
-    && before.events.every((event, index) => event === events[index]);
+    && before.events.every((event, index) => event === events[index] && isTextless(event, before.marks) === isTextless(event, marks));
   if (grown && before.events.length === events.length) return before;
   const rows: Row[] = grown ? [...before.rows] : [];
   let { last, day, newDone, known } = grown ? before : { last: null as Rows['last'], day: '', newDone: newFrom === null, known: {} as Known };
   if (!grown && events[0]?.seq === 1) rows.push({ kind: 'start', key: 'start' });
   for (const event of grown ? events.slice(before.events.length) : events) {
     const [message, change] = [messageOf(event), changeOf(known, event)];
-    if ((!message && !change) || isHidden(event, events)) continue;
+    if ((!message && !change) || isHidden(event, events, marks)) continue;
     const foldable = isTurnover(event, known.members);
     known = knownAfter(known, event);
     if (change && isImportSetup(event)) continue;
@@ -79,5 +80,5 @@ export function rowsOf(events: readonly Event[], newFrom: number | null, me: str
     rows.push({ kind: 'message', key, event, first });
     last = { user: event.user, at };
   }
-  return { rows, events, newFrom, me, last, day, newDone, known };
+  return { rows, events, marks, newFrom, me, last, day, newDone, known };
 }

@@ -8,6 +8,7 @@ import {
   type Event,
   type OutgoingMessage,
   type Room,
+  type RoomLog,
   type ThreadReceipt,
   type ThreadSummary,
 } from '@hubbub/sdk';
@@ -40,16 +41,20 @@ export function threadReaders(receipts: ThreadState['receipts'], event: Event): 
   return root ? (receipts[threadKey(event.room, root)] ?? []).filter(({ seq }) => seq >= event.seq) : undefined;
 }
 
+/** Whether a message has only custom data, and no edit has given it text. */
+export const isTextless = (event: Event, marks: RoomLog['marks']): boolean =>
+  isCustomOnly(messageOf(event)) && !marks.get(event.seq)?.edits.length;
+
 /**
  * Whether the timeline leaves a message out: it has only custom data, or was sent only to its thread.
  * A reply stays in the timeline if its root is known to be gone or hidden, because nothing else would lead to it.
  */
-export function isHidden(event: Event, events: readonly Event[]): boolean {
-  if (isCustomOnly(messageOf(event))) return true;
+export function isHidden(event: Event, events: readonly Event[], marks: RoomLog['marks']): boolean {
+  if (isTextless(event, marks)) return true;
   const root = threadOnlyRoot(event);
   if (root === undefined) return false;
   const found = events[indexAt({ from: 0, events }, root)];
-  return !found || root < events[0]!.seq || (found.seq === root && messageOf(found) !== null && !isCustomOnly(messageOf(found)));
+  return !found || root < events[0]!.seq || (found.seq === root && messageOf(found) !== null && !isTextless(found, marks));
 }
 
 const counted = new WeakMap<Room, number>();

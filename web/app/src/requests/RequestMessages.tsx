@@ -1,6 +1,6 @@
 // A requested room's latest messages, read-only. It sends nothing to the room, and loads no attachments or link previews.
 
-import { isCustomOnly, liveSpan, marksOf, messageOf, SYSTEM_USER, type Event, type Room } from '@hubbub/sdk';
+import { liveSpan, marksOf, messageOf, SYSTEM_USER, type Event, type Room } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Tile } from '../components/Avatar';
 import { EmptyState } from '../components/EmptyState';
@@ -9,6 +9,7 @@ import { Pending } from '../components/List';
 import { Text } from '../markdown/Text';
 import { contentOf } from '../model/message';
 import { useApp } from '../model/state';
+import { isTextless } from '../model/threads';
 import { briefOf, exactOf } from '../model/times';
 import { useEngine, usePerson } from '../model/use';
 import { useLoad } from '../model/useLoad';
@@ -35,9 +36,7 @@ export function RequestMessages({ room }: { room: Room }): ReactNode {
       </EmptyState>
     );
   const messages = (liveSpan(log)?.events ?? [])
-    .filter(
-      (event) => messageOf(event) && !isCustomOnly(messageOf(event)) && event.user !== SYSTEM_USER && !marksOf(log, event.seq).deleted,
-    )
+    .filter((event) => messageOf(event) && !isTextless(event, log.marks) && event.user !== SYSTEM_USER && !marksOf(log, event.seq).deleted)
     .slice(-SHOWN_MAX);
   return (
     // The reversed column starts scrolled to the end.

@@ -40,13 +40,13 @@ export function useRoom(room: Room, asked: number | null) {
   const span = (anchor !== null ? spanAt(log, anchor) : null) ?? log.spans.at(-1) ?? null;
   const atHead = !span || anchor === null || lastOf(span) >= log.head;
   const line = span && firstNew !== null && firstNew >= span.from ? firstNew : null;
-  const rows = useMemo(() => (rowsBefore.current = rowsOf(span?.events ?? [], line, me, rowsBefore.current)), [span?.events, line, me]);
+  const rows = useMemo(() => (rowsBefore.current = rowsOf(span?.events ?? [], line, me, rowsBefore.current, log.marks)), [span?.events, line, me, log.marks]);
   const pending = useMemo(() => {
     const posts = atHead ? pendingPosts(outbox, id, me, (seq) => eventAt(log, seq) !== null) : [];
     const known = new Set(rows.rows.slice(-60).map((row) => row.key));
     return new Map(posts.filter(({ event }) => !known.has(event.cmid)).map((each) => [each.event.cmid, each]));
   }, [outbox, id, me, atHead, log, rows]);
-  const all = useMemo(() => (pending.size === 0 ? rows.rows : rowsOf([...rows.events, ...[...pending.values()].map(({ event }) => event)], line, me, rows).rows), [rows, pending, line, me]);
+  const all = useMemo(() => (pending.size === 0 ? rows.rows : rowsOf([...rows.events, ...[...pending.values()].map(({ event }) => event)], line, me, rows, rows.marks).rows), [rows, pending, line, me]);
   const marks = useMemo(() => pendingMarks(outbox, id, me), [outbox, id, me]);
 
   const view: View = { room, rows: all, pending, marks, span, atHead, anchored: anchor !== null, newFrom: line, opened, moving };

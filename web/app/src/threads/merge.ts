@@ -2,7 +2,6 @@
 
 import {
   eventAt,
-  isCustomOnly,
   mark,
   messageOf,
   NO_MARKS,
@@ -15,6 +14,7 @@ import {
   type UserId,
 } from '@hubbub/sdk';
 import { pendingPosts, type Pending } from '../model/overlay';
+import { isTextless } from '../model/threads';
 
 export interface MergedThread {
   /** Null if the root is deleted or not loaded. */
@@ -36,7 +36,7 @@ export function mergeThread(log: RoomLog, root: number, pages: readonly ThreadPa
   const exists = (event: Event | null | undefined): event is Event => !!event && !!messageOf(event) && !marks.get(event.seq)?.deleted;
   const first = pages.length > 0 ? fetched.find(({ seq }) => seq === root) : eventAt(log, root);
   const replies = [...fetched, ...live].filter(
-    (event) => messageOf(event)?.thread?.root === root && exists(event) && !isCustomOnly(messageOf(event)),
+    (event) => messageOf(event)?.thread?.root === root && exists(event) && !isTextless(event, marks),
   );
   return { first: exists(first) ? first : null, replies, marks };
 }

@@ -16,6 +16,8 @@ export function applyToRow(row: InboxRoom, { seq, ordinal, at, user, body }: Eve
   }
   const last = row.last_message;
   if ('edit' in body && body.edit.target === last?.seq) return { ...next, last_message: { ...last, text: body.edit.text, edited_at: at } };
+  // The edit may give text to a newer message that had only custom data.
+  if ('edit' in body && body.edit.target > (last?.seq ?? 0)) return undefined;
   const { target } = Object.values(body)[0] as { target?: number };
   return target === undefined || target === last?.seq ? undefined : next;
 }
