@@ -35,8 +35,8 @@ test("it attaches a file, sets a picture and reads unread counts, with the user'
   expect((await ben.client.auth.ask<Pictures>('/v1/pictures', { query: { users: ann.id } })).users).toMatchObject([{ id: ann.id }]);
   await expect(server.as(eve.id).post(room, { text: 'hello' })).rejects.toMatchObject({ code: 'not_found' });
   await expect(acting.ask(`/v1/rooms/${room}`, { method: 'DELETE' })).rejects.toMatchObject({ code: 'forbidden' });
-  // External ids are the application's: a user's own token cannot resolve them.
-  await expect(ben.client.auth.ask(`/v1/rooms/${room}`)).rejects.toMatchObject({ code: 'not_found' });
+  // A member's own token resolves an external id only to get the room itself.
+  await expect(ben.client.auth.ask(`/v1/rooms/${room}/members`)).rejects.toMatchObject({ code: 'not_found' });
 });
 
 test('it is refused for administrators, reserved and disabled accounts, and without a key', async () => {
