@@ -10,7 +10,7 @@ const USERNAME_CLAIMS: [&str; 5] = ["preferred_username", "nickname", "cognito:u
 const OTHER_NAME_CLAIMS: [&str; 3] = ["full_name", "user_metadata.full_name", "user_metadata.name"];
 const GROUP_CLAIMS: [&str; 2] = ["groups", "cognito:groups"];
 const RULES_EXPECTED: &str = "expected rules such as amr=mfa or is_anonymous!=true, one per entry and without quotes or brackets \
-    inside it; in a variable, separate them with commas";
+    inside it; in a variable, separate them with commas. To exclude several values, write one rule for each";
 const GROUPS_EXPECTED: &str =
     "expected one group per entry, without quotes or brackets around it; in a variable, separate them with commas";
 
@@ -42,7 +42,7 @@ impl<'a> Rule<'a> {
     fn parse(text: &'a str) -> Option<Self> {
         let (claim, value) = text.split_once('=')?;
         let rule = Self { claim: claim.trim_end_matches('!').trim(), value: value.trim(), excludes: claim.ends_with('!') };
-        (rule.has_valid_claim() && rule.has_valid_value()).then_some(rule)
+        (rule.has_valid_claim() && rule.has_valid_value() && !rule.excludes_list()).then_some(rule)
     }
 
     fn has_valid_claim(&self) -> bool {
@@ -56,6 +56,14 @@ impl<'a> Rule<'a> {
         let value = self.value;
         let has_second_rule = value.contains("!=") || value.split_once('=').is_some_and(|(before, _)| before.contains(is_separator));
         !(value.is_empty() || value.starts_with('=') || value.ends_with(is_separator) || has_second_rule || has_stray_syntax(value))
+    }
+
+    /// Whether a `!=` rule joins several values. A distinguished name, `Acme, Inc.` and Auth0's subject `auth0|42` are single values.
+    fn excludes_list(&self) -> bool {
+        let value = self.value;
+        let has_bar = value.contains(if self.claim == "sub" { "||" } else { "|" });
+        let has_bare_comma = value.split(',').skip(1).any(|rest| !rest.starts_with(' '));
+        self.excludes && !value.contains('=') && (has_bar || has_bare_comma || value.contains(';'))
     }
 
     fn matches(&self, claims: &Value) -> bool {
@@ -166,7 +174,8 @@ mod tests {
         let claims = ["- role!=guest", "$.role!=guest", "\"role\"!=guest", "roles[0]!=guest", "role ! = guest", "role\r\ntid!=a"];
         let values = ["role != \"guest\"", "role!='guest'", "role!=“guest”", "role!=guest\"", "role!=[guest, bot]", "role!=guest;"];
         let joined = ["role!=guest tid!=a", "role!=guest tid=a", "role!=guest,tid=a", "role!=guest&&tid=a", "role!=guest\r\ntid=a"];
-        for text in incomplete.into_iter().chain(claims).chain(values).chain(joined) {
+        let lists = ["role!=guest|bot", "role!=guest | bot", "role!=guest;bot", "role!=guest,bot", "role!=a, b,c", "sub!=a|1||a|2"];
+        for text in incomplete.into_iter().chain(claims).chain(values).chain(joined).chain(lists) {
             assert!(Rule::parse(text).is_none(), "{text}");
         }
     }
@@ -181,6 +190,8 @@ mod tests {
             ("login", "renovate[bot]"),
             ("team", "[EU] Team #2"),
             ("sub", "YWJjZA=="),
+            ("sub", "oauth2|github|42"),
+            ("groups", "CN=Blocked,OU=Groups"),
         ] {
             let text = format!("{name} != {value}\r\n");
             assert!(Rule::parse(&text).is_some_and(|rule| rule.excludes && rule.matches(&json!({ name: value }))), "{text}");
