@@ -41,6 +41,7 @@ struct Pending {
     index: usize,
     user: UserId,
     cmid: Cmid,
+    has_key: bool,
     /// Fixed at the first attempt.
     after: Option<u64>,
     act: RoomCommand,
@@ -85,8 +86,9 @@ pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: I
     for (index, item) in items.into_iter().enumerate() {
         match item {
             Item::Submit { user, room, cmid, act } => {
+                let has_key = cmid.is_some();
                 let cmid = cmid.unwrap_or_else(|| Cmid(Uuid::now_v7()));
-                rooms.entry(room).or_default().push(Pending { index, user, cmid, after: None, act, outcome: None });
+                rooms.entry(room).or_default().push(Pending { index, user, cmid, has_key, after: None, act, outcome: None });
             }
             Item::Unchanged => {}
             Item::Invalid(error) => results[index].error = Some(describe(error.into())),
@@ -121,7 +123,9 @@ async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], ordered: boo
             return Err(Error::new(ErrorCode::Busy, "not attempted within the batch's time limit; send it again"));
         }
         let end = queue.len().min(next + window);
-        let chain = &mut queue[next..end];
+        // The room may already have a key. It would then admit the command that names it in `prev`, even after a refusal.
+        let first_key = queue[next..end].iter().position(|pending| ordered && pending.has_key);
+        let chain = &mut queue[next..first_key.map_or(end, |offset| next + offset + 1)];
         head = submit_chain(host, room, chain, head).await;
         let finished = chain.iter().take_while(|pending| pending.temporary_error().is_none()).count();
         if ordered && chain[..finished].iter().any(Pending::leaves_gap) {

@@ -107,6 +107,10 @@ test("the manual's recipe moves untidy data, and names the message that stops it
     { id: 4, author: 1, text: 'last', sentAt: AT },
   ];
   const guild = { id: 'guild', title: `a\n${'😀'.repeat(90)}`, members: [...range(1, 230), 230, 'removed'], messages };
+  const file = messages[1]!.files![0]!;
+  file.name = 'maps/north.txt';
+  await expect(move(server, { users, conversations: [guild] })).rejects.toThrow('message 2: the file name');
+  file.name = 'map.txt';
   await expect(move(server, { users, conversations: [guild] })).rejects.toThrow('message 3: field `origin.at`');
   messages[2]!.sentAt = AT;
   await move(server, { users, conversations: [guild] });
@@ -151,6 +155,18 @@ test('a key that the room already has does not stop an ordered batch', async () 
   }
 });
 
+test('a key that the room already has lets no later message pass a refused one', async () => {
+  const ann = await backend.user();
+  for (const kind of [{}, { origin: undefined }]) {
+    const room = await backend.room(ann);
+    const rows = (...keys: string[]) =>
+      keys.map((key) => old(room, ann.id, key, { ...kind, text: key === 'long' ? 'я'.repeat(9_000) : key }));
+    expect(await outcomes(server, rows('a', 'long', 'a', 'd'), true)).toEqual([2, 'too_long', 'out_of_order', 'out_of_order']);
+    expect(await outcomes(server, rows('long', 'a', 'd'), true)).toEqual(['too_long', 'out_of_order', 'out_of_order']);
+    expect(await backend.texts(room)).toEqual(['a']);
+  }
+});
+
 test('an error that fails a whole batch names its message', async () => {
   const ann = await backend.user();
   const room = await backend.room(ann);
@@ -173,10 +189,12 @@ test('history that has expired is skipped, and the replies to it are kept', asyn
   const ann = await backend.user();
   const at = Date.now() - DAY_S * 1_000;
   const { workspace, key } = await tenant();
-  await server.updateRetention(workspace, { max_age_s: 7 * DAY_S });
+  const apiKey = backend.node.command(['apikey', 'create', 'retention', '--scopes', 'privacy']);
+  const privacy = new ServerClient({ base: backend.node.url, apiKey });
+  await privacy.updateRetention(workspace, { max_age_s: 7 * DAY_S });
   const [aged, timed] = [await backend.room(ann), await backend.room(ann)];
-  await server.updateRetention(aged, { max_age_s: 7 * DAY_S });
-  await server.updateRetention(timed, { disappear_after_s: 7 * DAY_S });
+  await privacy.updateRetention(aged, { max_age_s: 7 * DAY_S });
+  await privacy.updateRetention(timed, { disappear_after_s: 7 * DAY_S });
   for (const room of [aged, timed, (await key.ensureRoom({ external_id: 'covered' })).id]) {
     const reply = (key: string, thread: string) => old(room, ann.id, key, { origin: { at, thread, reply: thread } });
     await server.postSystemMessage(room, { text: 'We have moved' });
@@ -237,6 +255,14 @@ test("history keeps a room that was marked as unread, and is not unread after th
   await server.postBatch([old(room, ann.id, 'm1')]);
   expect((await reader.inbox()).rooms).toMatchObject([{ unread: 1, unread_from: seq }]);
   expect((await server.as(ann.id).inbox()).rooms).toMatchObject([{ unread: 0, read_seq: seq + 1 }]);
+});
+
+test('history is marked as read after a silent message', async () => {
+  const [ann, ben] = [await backend.user(), await backend.user()];
+  const room = await backend.room(ann, ben);
+  const silent = { room, user: ann.id, custom: { score: 1 }, silent: true };
+  expect(await outcomes(server, [silent, old(room, ann.id, 'm1')])).toEqual([2, 3]);
+  expect((await server.as(ben.id).inbox()).rooms).toMatchObject([{ unread: 0, read_seq: 3 }]);
 });
 
 test('an invalid message fails alone, and a repeat does not restore a deleted one', async () => {

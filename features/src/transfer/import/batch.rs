@@ -25,6 +25,7 @@ use crate::transfer::context::Context;
 
 const ROOMS_AT_ONCE: usize = 64;
 const FILE_CHECKS_AT_ONCE: usize = 32;
+const CLOCK_UNCONFIRMED: &str = "this room expires messages, and the cluster has not confirmed this node's clock; send it again";
 
 /// A message from another system. The caller has authorised its room and its author.
 #[doc(hidden)]
@@ -67,11 +68,13 @@ struct Expiry {
 }
 
 impl Expiry {
-    async fn load(cx: &Context, room: RoomId, queue: &[ImportedMessage]) -> Result<Self, store::Error> {
-        let lifetime = Retention::new(cx.host.clone()).lifetime_ms(room).await?;
-        // Nothing expires on the word of an unconfirmed clock.
-        let now = cx.host.try_checked_ms().unwrap_or(0);
-        let cutoff = lifetime.map(|lifetime| now.saturating_sub(lifetime));
+    /// `now` is the checked time. Without it, a repeat would append the messages that were skipped before, after newer ones.
+    fn new(lifetime: Option<u64>, now: Option<u64>, queue: &[ImportedMessage]) -> Result<Self, Error> {
+        let cutoff = match (lifetime, now) {
+            (None, _) => None,
+            (Some(lifetime), Some(now)) => Some(now.saturating_sub(lifetime)),
+            (Some(_), None) => return Err(Error::new(ErrorCode::Unavailable, CLOCK_UNCONFIRMED)),
+        };
         let current = queue.iter().filter(|imported| Some(imported.sent_at()) > cutoff).map(|imported| imported.id).collect();
         Ok(Self { cutoff, current })
     }
@@ -144,7 +147,8 @@ async fn append_all(cx: &Context, target: &mut Target, queue: &[ImportedMessage]
     if target.head == 0 || target.is_deleted {
         return Err(Error::from(ErrorCode::NotFound).into());
     }
-    let expiry = Expiry::load(cx, target.id, queue).await?;
+    let lifetime = Retention::new(cx.host.clone()).lifetime_ms(target.id).await?;
+    let expiry = Expiry::new(lifetime, cx.host.try_checked_ms(), queue)?;
     for chunk in queue.chunks(BATCH) {
         cx.host.until_imports_may_run().await;
         outcomes.extend(append_chunk(cx, target, chunk, &expiry).await?);
@@ -274,5 +278,18 @@ fn api_error(error: anyhow::Error) -> Error {
             tracing::error!(%error, "cannot append imported messages");
             ErrorCode::Unavailable.into()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_room_that_expires_messages_needs_a_confirmed_clock() {
+        let cutoff = |lifetime, now| Expiry::new(lifetime, now, &[]).map(|expiry| expiry.cutoff).map_err(|error| error.code);
+        assert_eq!(cutoff(Some(300), Some(1_000)), Ok(Some(700)));
+        assert_eq!(cutoff(Some(300), None), Err(ErrorCode::Unavailable));
+        assert_eq!(cutoff(None, None), Ok(None));
     }
 }

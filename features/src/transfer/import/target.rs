@@ -48,7 +48,7 @@ pub struct Target {
     scratch_dir: Option<PathBuf>,
 }
 
-/// What has happened in the room apart from imported messages.
+/// What has happened in the room apart from imported and silent messages.
 #[derive(Default)]
 pub struct Live {
     pub last_message: u64,
@@ -280,7 +280,7 @@ impl Target {
             }
             EventBody::Message(message) => {
                 self.latest_at = self.latest_at.max(event.sent_at());
-                if message.origin.is_none() {
+                if message.origin.is_none() && !message.is_silent() {
                     self.live.note_message(event);
                     self.live.threads.extend(message.thread.map(|thread| thread.root));
                 }
