@@ -321,8 +321,6 @@ export interface BatchMessage {
   room: string;
   /** The id of a user, a bot or the system user, or `ext:` and a user's percent-encoded external id. */
   user: string;
-  /** It may be empty if the message has attachments. */
-  text: string;
   /** Files that were uploaded to this room for this user, at most 10. */
   attachments?: Attachment[];
   custom?: Custom;
@@ -331,6 +329,10 @@ export interface BatchMessage {
   /** Imports the message: it skips membership and moderation, notifies nobody, fires no webhook and is not unread. */
   origin?: BatchOrigin;
   reply?: number;
+  /** Stores and delivers the message without an unread count, a mention or a notification. */
+  silent?: boolean;
+  /** It may be empty if the message has attachments or `custom`. */
+  text?: string;
   thread?: Thread;
 }
 
@@ -758,7 +760,7 @@ export interface ClientSidebarSection {
   workspace?: RoomId;
 }
 
-/** Send ephemeral data (at most 4 KiB) to the other members. No response. */
+/** Send ephemeral data (at most 4 KiB) to the other members, in order. Only a refusal is answered, with the id 0. */
 export interface ClientSignal {
   room: RoomId;
   kind: string;
@@ -1972,7 +1974,7 @@ export interface Members {
 }
 
 export interface Message {
-  /** Markdown; a mention is `<@user-id>`. */
+  /** Markdown; a mention is `<@user-id>`. It is empty in a message that has only custom data. */
   text: string;
   /** Files uploaded to this room, at most 10. If the sender gave no text, `text` lists their names, one per line. */
   attachments?: Attachment[];
@@ -1988,6 +1990,8 @@ export interface Message {
   reply?: number;
   /** Whether this differs from what the author sent: the before-send hook changed it, or `text` is that of a later edit. */
   rewritten?: boolean;
+  /** Whether the backend sent it without an unread count, a mention or a notification. */
+  silent?: boolean;
   /** Set on a thread reply. */
   thread?: Thread;
 }
@@ -1995,6 +1999,8 @@ export interface Message {
 /** `POST /v1/server/messages/batch`: at most 4 MiB. */
 export interface MessageBatch {
   messages: BatchMessage[];
+  /** Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`. */
+  ordered?: boolean;
 }
 
 /** The response to `messages`. `events` holds all messages in `from..=to`, and `marks` their latest annotations. */
@@ -2823,6 +2829,8 @@ export interface RoomDetails {
   draft?: string;
   /** The seq of the event that turned on end-to-end encryption. */
   encrypted_since?: number;
+  /** The room's id in the application's own system. */
+  external_id?: string;
   /** Seqs above `read_seq` that mention this user by name; at most 100, the oldest first. */
   mentions?: number[];
   /** Number of members online. If 0, an `online` event follows with the count. */
@@ -3224,11 +3232,14 @@ export interface ServerInfo {
 export interface ServerMessage {
   room: RoomId;
   user: UserId;
-  text: string;
   custom?: Custom;
   /** An idempotency key for this message. It takes precedence over the `Idempotency-Key` header. */
   key?: string;
   reply?: number;
+  /** Stores and delivers the message without an unread count, a mention or a notification. */
+  silent?: boolean;
+  /** It may be empty if the message has `custom`. */
+  text?: string;
   thread?: Thread;
 }
 
@@ -3613,10 +3624,13 @@ export type SummaryScope = "unread" | "recent" | "thread";
 
 /** `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user. */
 export interface SystemMessage {
-  text: string;
   /** The key `call` is reserved. */
   custom?: Custom;
   reply?: number;
+  /** Stores and delivers the message without an unread count, a mention or a notification. */
+  silent?: boolean;
+  /** It may be empty if the message has `custom`. */
+  text?: string;
   thread?: Thread;
 }
 
@@ -4192,7 +4206,7 @@ export const LIMITS = {
   PASSWORD_BYTES_MIN: 8,
   /** A password has at most this many bytes. */
   PASSWORD_BYTES_MAX: 256,
-  /** A signal's kind and data combined; larger signals are dropped. */
+  /** A signal's kind and data combined; larger signals are refused. */
   SIGNAL_BYTES_MAX: 4096,
   /** Initial members of a new room. */
   CREATE_MEMBERS_MAX: 200,
