@@ -260,7 +260,7 @@ test("history keeps a room that was marked as unread, and is not unread after th
 test('history is marked as read after a silent message', async () => {
   const [ann, ben] = [await backend.user(), await backend.user()];
   const room = await backend.room(ann, ben);
-  const silent = { room, user: ann.id, custom: { score: 1 }, silent: true };
+  const silent = { room, user: ann.id, text: '', custom: { score: 1 }, silent: true };
   expect(await outcomes(server, [silent, old(room, ann.id, 'm1')])).toEqual([2, 3]);
   expect((await server.as(ben.id).inbox()).rooms).toMatchObject([{ unread: 0, read_seq: 3 }]);
 });

@@ -2,53 +2,16 @@
 
 import { FilesApi, ModerationApi, ServerClient } from '@hubbub/sdk';
 import { withButtons } from '@hubbub/sdk/bots';
-import type { Browser, BrowserContextOptions } from 'playwright-core';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { Actor } from '../api/support/actor';
-import { Backend, range } from '../src/backend';
-import { eventually, openBrowser, Tab } from '../src/browser';
-import { type EchoSite, startEchoSite } from '../src/echo-site';
-import { Widget } from '../src/live-chat';
+import { range } from '../src/backend';
+import { eventually } from '../src/browser';
+import { backend, echo, open, startEmbeddingSite, ticket } from '../src/embedding-site';
+import type { Widget } from '../src/live-chat';
 import { picture, serious } from '../src/look';
 import { storedRows } from '../src/release/storage';
 
-let backend: Backend;
-let browser: Browser;
-let site: EchoSite;
-let origin: string;
-
-const echo = (body: string): string => `${origin}/?${new URLSearchParams({ body }).toString()}`;
-
-beforeAll(async () => {
-  site = await startEchoSite(() => backend.node.url);
-  origin = site.origin;
-  [backend, browser] = await Promise.all([Backend.start({ HUBBUB_EDGE_ORIGINS: origin }), openBrowser()]);
-});
-afterAll(async () => {
-  await Promise.all([browser.close(), backend.stop()]);
-  site.close();
-});
-
-async function open(attributes: string, user?: string, options?: BrowserContextOptions): Promise<Widget> {
-  const signIn = user ? `token-url="${echo((await backend.server.issueToken(user)).access)}"` : '';
-  const tab = await Tab.open(browser, origin, options);
-  await tab.page.goto(
-    echo(`<!doctype html><html lang="en"><title>Chat</title>
-      <script type="module" src="${backend.node.url}/hubbub-chat.js"></script>
-      <hubbub-chat ${attributes} ${signIn}></hubbub-chat>`),
-  );
-  return new Widget(tab);
-}
-
-/** A room that Sam owns, with Ada's view of it. */
-async function ticket(name: string, ...others: string[]) {
-  const { server } = backend;
-  const { id: ada } = await server.upsertUser({ external_id: `${name}/ada`, display: 'Ada' });
-  const { id: sam } = await server.upsertUser({ external_id: `${name}/sam`, display: 'Sam' });
-  const { id: room } = await server.ensureRoom({ external_id: name, settings: { name }, owner: sam, members: [ada, ...others] });
-  const post = (...texts: string[]) => server.postBatch(texts.map((text) => ({ room, user: sam, text })));
-  return { room, ada, sam, post, chat: await open(`view="conversation" room="${room}"`, ada) };
-}
+startEmbeddingSite();
 
 test('messages with only custom data have no bubble and no preview', async () => {
   const { room, ada, sam, post, chat } = await ticket('events');
