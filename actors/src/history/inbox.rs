@@ -71,10 +71,9 @@ impl Reader {
 
     /// The newest message that has more than custom data, if it is among the newest 200.
     async fn last_readable(&self, room: RoomId, view: &View) -> Result<AnnotatedMessages, Error> {
-        let is_readable = |event: &Event| !matches!(&event.body, EventBody::Message(message) if message.is_custom_only());
         for limit in PREVIEW_SEARCHES {
             let mut page = self.annotated_messages(room, view, PageStart::NEWEST, limit).await?;
-            if let Some(last) = page.messages.iter().rfind(|event| is_readable(event)).cloned() {
+            if let Some(last) = page.messages.iter().rfind(|event| is_readable(event, &page.annotations)).cloned() {
                 page.annotations.retain(|annotation| annotation.body.target() == Some(last.seq));
                 return Ok(AnnotatedMessages { messages: vec![last], ..page });
             }
@@ -119,6 +118,12 @@ impl Reader {
         }
         Ok((with_mentions, unread))
     }
+}
+
+/// An edit gives text to a message that had only custom data.
+fn is_readable(event: &Event, annotations: &[Event]) -> bool {
+    let is_custom_only = matches!(&event.body, EventBody::Message(message) if message.is_custom_only());
+    !is_custom_only || annotations.iter().any(|annotation| matches!(annotation.body, EventBody::Edit { target, .. } if target == event.seq))
 }
 
 fn preview_bytes(_: &RoomId, preview: &Arc<Preview>) -> usize {

@@ -94,6 +94,23 @@ async fn a_long_run_of_silent_messages_is_not_unread() {
 }
 
 #[tokio::test]
+async fn a_custom_only_message_is_previewed_once_an_edit_gives_it_text() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let previewed = async || {
+        let (entries, _) = fixture.node.inbox(user(2), page_of(1)).await.unwrap();
+        fixture.node.inbox_preview(&entries[0]).await.unwrap().0.messages[0].seq
+    };
+    let hello = append(&fixture, 1, room, post("hello")).await;
+    let message: schema::event::Message = schema::wire::from_json(br#"{"text":"","custom":{"a":1}}"#).unwrap();
+    let edited = append(&fixture, 1, room, RoomCommand::post(message.clone())).await;
+    append(&fixture, 1, room, RoomCommand::post(message)).await;
+    assert_eq!(previewed().await, hello);
+    append(&fixture, 1, room, edit(edited)).await;
+    assert_eq!(previewed().await, edited);
+}
+
+#[tokio::test]
 async fn filters_select_rooms() {
     let fixture = TestNode::new().await;
     let mut groups = Vec::new();
