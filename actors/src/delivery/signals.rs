@@ -46,14 +46,18 @@ impl Delivery {
 
     async fn handle_ephemeral(&self, room: RoomId, user: UserId, ephemeral: Ephemeral) {
         // Only a room with subscribers has a view.
-        let is_allowed = match self.subscribers.view(room) {
-            Some(view) => self.reader.may_signal(user, room, &view, self.presence.lists_room(user, room)).await,
+        let view = self.subscribers.view(room);
+        let is_allowed = match &view {
+            Some(view) => self.reader.may_signal(user, room, view, self.presence.lists_room(user, room)).await,
             None => false,
         };
         match ephemeral {
             Ephemeral::Typing { on } if is_allowed => self.relay.typing(room, user, on, self.router.elapsed_ms()),
             Ephemeral::Typing { .. } => {}
             Ephemeral::Signal { signal, from } => {
+                if !is_allowed && view.is_some_and(|view| self.reader.is_known_outsider(user, room, &view)) {
+                    return self.refuse_signal(from, FORBIDDEN);
+                }
                 // The full check tells a denial from a failed read, and from a room in which nobody listens.
                 if !is_allowed && let Err(error) = Box::pin(self.reader.permit(user, room, Action::Signal)).await {
                     return self.refuse_signal(from, if error.code.is_temporary() { error.code.into() } else { FORBIDDEN });

@@ -115,7 +115,8 @@ impl PageCache {
         }
         Ok(role)
     }
-    fn cached_role(&self, room: RoomId, view: &View, user: UserId) -> Option<Option<Role>> {
+
+    pub(super) fn cached_role(&self, room: RoomId, view: &View, user: UserId) -> Option<Option<Role>> {
         let as_member = view.removed.and_then(|removed| self.roles.get(&(room, removed, user))).filter(Option::is_some);
         as_member.or_else(|| self.roles.get(&(room, view.head, user)))
     }

@@ -66,6 +66,11 @@ impl Reader {
         self.decide(user, room, view, Context::room(view.kind, &view.settings, role), Action::Signal).await.is_ok()
     }
 
+    /// Whether a cached role shows that the user is not a member. It reads nothing.
+    pub(crate) fn is_known_outsider(&self, user: UserId, room: RoomId, view: &View) -> bool {
+        self.cache.cached_role(room, view, user) == Some(None)
+    }
+
     /// Decides whether a signed-in user may view an open room. It reads nothing but cached sanctions.
     pub(crate) async fn permit_viewer(&self, user: UserId, room: RoomId, view: &View, access: RoomAccess) -> Result<(), Refusal> {
         self.decide_for_viewer(user, room, view, access, Action::View).await.map_err(|error| error.into_refusal(0))

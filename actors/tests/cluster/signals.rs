@@ -70,3 +70,14 @@ async fn a_refused_signal_is_reported_and_reaches_nobody() {
     assert_eq!(refusals(&cluster), [ErrorCode::TooLong, ErrorCode::Forbidden, ErrorCode::Forbidden]);
     assert_eq!(received(&cluster), [3]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_the_first_signal_of_a_non_member_reads_the_store() {
+    let (cluster, room, _) = set_up().await;
+    send(&cluster, user(201), room, &1);
+    settle().await;
+    cluster.store.stall_reads(true);
+    send(&cluster, user(201), room, &2);
+    settle().await;
+    assert_eq!(refusals(&cluster), [ErrorCode::Forbidden; 2]);
+}

@@ -122,9 +122,9 @@ impl Default for CqlAdditions {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct LimitsAdditions {
-    /// Signals per user and node, with bursts of twice as many. Beyond it: `rate_limited`.
+    /// Signals per user and node, with bursts of twice as many. A signal counts once per started 256 bytes. Beyond it: `rate_limited`.
     ///
-    /// Signals do not count against `user_events_per_minute`, but may always be sent at that rate and with that burst.
+    /// Signals do not count against `user_events_per_minute`, but further ones of any size pass at that rate and with that burst.
     pub user_signals_per_second: u32,
 }
 

@@ -23,6 +23,7 @@ mod read_window;
 mod recent;
 mod refuse;
 mod rooms;
+mod signal_limit;
 mod slab;
 mod sweeps;
 mod tick;

@@ -87,6 +87,11 @@ impl Users {
 
     /// Admits one event, or returns the retry delay in milliseconds. Marks `connection` as active; it is `None` for a REST request.
     pub fn admit(&self, user: UserId, connection: Option<ConnectionId>, now_ms: u64) -> Result<(), u32> {
+        self.admit_tokens(user, connection, 1, now_ms)
+    }
+
+    /// Like `admit`, for an event that counts as `tokens` events.
+    pub(crate) fn admit_tokens(&self, user: UserId, connection: Option<ConnectionId>, tokens: u64, now_ms: u64) -> Result<(), u32> {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
         if let Some(connection) = connection {
@@ -94,7 +99,7 @@ impl Users {
         }
         // Above 60,000 a minute there is no limit. Callers read the clock separately, so `now_ms` can step back.
         if self.interval_ms > 0 {
-            entry.limiter.take(self.interval_ms, self.burst_ms, now_ms).map_err(|wait_ms| wait_ms as u32)?;
+            entry.limiter.take(tokens * self.interval_ms, self.burst_ms, now_ms).map_err(|wait_ms| wait_ms as u32)?;
         }
         shard.sweep(now_ms);
         Ok(())

@@ -21,6 +21,7 @@ use schema::wire::Format;
 
 use super::WorkerEventSink;
 use super::addresses::{AddressPermit, Addresses, SocketKind};
+use super::signal_limit::SignalLimit;
 use super::tls::Session;
 use super::users::Users;
 use super::wake::Wake;
@@ -58,8 +59,7 @@ pub(super) struct Shared {
     pub limits: Limits,
     pub mode: WorkerMode,
     pub users: Arc<Users>,
-    /// Limits members' signals apart from their other events.
-    pub signals: Users,
+    pub signals: SignalLimit,
     /// Limit the rate of new anonymous connections, and that of their requests. Their keys are addresses.
     pub anonymous_connects: Users,
     pub anonymous_requests: Users,
@@ -221,12 +221,7 @@ impl Prepared {
         };
         let shared = Arc::new(Shared {
             users: Arc::new(Users::new(&limits)),
-            // Up to 0.5.0 the limit on events covered signals, so an operator may have raised it for them.
-            signals: Users::new(&Limits {
-                user_events_per_minute: limits.user_events_per_minute.max(signals_per_second.saturating_mul(60)),
-                user_events_burst: limits.user_events_burst.max(signals_per_second.saturating_mul(2)),
-                ..Limits::default()
-            }),
+            signals: SignalLimit::new(&limits, signals_per_second),
             // All of an address's viewers must be able to reconnect at once, more than one time.
             anonymous_connects: anonymous_rate(limits.anonymous_per_address_max.saturating_mul(4)),
             anonymous_requests: anonymous_rate(limits.anonymous_requests_per_minute.div_ceil(4)),

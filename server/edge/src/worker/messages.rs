@@ -76,14 +76,17 @@ impl IoWorker {
         }
         let connection = self.id(index);
         let Some(user) = self.slab.client(index).map(|client| (!client.is_anonymous).then_some(client.user)) else { return };
-        let admitted = match user {
-            None => self.admit_anonymous(index, &event).and_then(|()| self.admit_unrated(index, None, &event)),
-            Some(_) if !policy.is_rated => self.admit_unrated(index, user, &event),
-            Some(user) if matches!(event, ClientEvent::Signal(_)) => {
+        let admitted = match (user, &event) {
+            (None, _) => self.admit_anonymous(index, &event).and_then(|()| self.admit_unrated(index, None, &event)),
+            (Some(_), _) if !policy.is_rated => self.admit_unrated(index, user, &event),
+            (Some(user), ClientEvent::Signal(signal)) => {
                 self.shared.users.mark_active(user, connection, self.now_ms);
-                self.shared.signals.admit(user, None, self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms)))
+                let bytes = signal.kind.len() + signal.data.len();
+                self.shared.signals.admit(user, bytes, self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms)))
             }
-            Some(user) => self.shared.users.admit(user, Some(connection), self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms))),
+            (Some(user), _) => {
+                self.shared.users.admit(user, Some(connection), self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms)))
+            }
         };
         if let Err((code, retry_after_ms)) = admitted {
             self.metrics.rate_limited.increment(u64::from(code == ErrorCode::RateLimited));
