@@ -29,8 +29,9 @@ test("members' signals arrive in order with their sender, apart from the backend
   await until(() => expect(signals).toEqual(range(1, 50).map((n) => ({ room, user: ann.id, kind: 'aim', data: String(n) }))));
 
   ann.client.signal(room, 'aim', 'x'.repeat(4_095));
+  ann.client.signal(room, 'aim', 'x'.repeat(100_000));
   ann.client.signal(uuidv7(), 'aim');
-  await until(() => expect(errors).toMatchObject([{ code: 'too_long' }, { code: 'forbidden' }]));
+  await until(() => expect(errors).toMatchObject([{ code: 'too_long' }, { code: 'too_long' }, { code: 'forbidden' }]));
   ann.client.stop();
   expect(ann.client.signal(room, 'aim')).toBe(false);
 });

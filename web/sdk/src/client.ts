@@ -316,7 +316,8 @@ export class Client extends Emitter<ClientEvents> {
    * Returns false, and drops the signal, while the client is not connected. The server's refusal is emitted as `error`.
    */
   signal(room: RoomId, kind: string, data: string = ''): boolean {
-    this.connection.tell('signal', { room, kind, data });
+    // What is cut is still refused as `too_long`, but a frame above 64 KiB would stop the client.
+    this.connection.tell('signal', { room, kind, data: data.slice(0, 5_000) });
     return this.connection.state === 'open';
   }
 
