@@ -110,7 +110,7 @@ class PackageTest(unittest.TestCase):
         self.assertEqual([each.get("seq") or each["error"]["code"] for each in results], [2, "bad_request", "out_of_order"])
         client.post(room, user, custom={"gold": 1}, silent=True)
         client.post_system_message(room, custom={"gold": 2}, silent=True)
-        messages = client.transcript(room)["messages"]
+        messages = [event["body"]["message"] for event in client.history(room, after=1)["events"]]
         self.assertEqual([(each["text"], each.get("silent")) for each in messages], [("a", None), ("", True), ("", True)])
 
     def test_labels_and_hiding_filter_an_inbox(self):
