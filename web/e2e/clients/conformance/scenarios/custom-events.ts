@@ -10,7 +10,7 @@ import { LONG_GAP } from './delivery';
 
 /** The kind of the backend's signals that drivers report. */
 const KIND = 'app.test';
-/** With the probes before them, these stay within the default burst. */
+/** Within the default burst. */
 const SIGNAL_COUNT = 25;
 const ORIGINAL_TIME = Date.UTC(2019, 2, 1);
 
@@ -58,18 +58,23 @@ export const customEvents: Record<string, Scenario> = {
     expectPrefix("the sender's signals", received(sender), [fromBackend]);
   },
 
-  async 'refused signals are reported and leave room for posts'(scene) {
+  async 'refused signals are reported and delay no post'(scene) {
     const room = await scene.room();
     const client = await scene.connect(scene.user, [room]);
-    const isRefused = (code: string): boolean => client.eventsOf('refused').some((each) => each.code === code);
+    const refusal = (code: string): Promise<boolean> =>
+      scene.until(`the refusal ${code}`, () => client.eventsOf('refused').some((each) => each.code === code));
+    scene.proxy.fromClient.add({
+      name: 'refused a signal with a long delay',
+      match: ({ signal }) => signal?.room === room,
+      action: (_, socket) => socket.toClient({ error: { id: 0, code: 'rate_limited', message: 'injected', retry_after_ms: 600_000 } }),
+    });
 
     await client.call('signal', { room: await scene.cluster.room(scene.peer), kind: KIND, data: '' });
-    await scene.until('a refusal for a foreign room', () => isRefused('forbidden'));
-    await scene.until('a refusal for the rate', async () => {
-      await Promise.all(texts('flood', 20).map((data) => client.call('signal', { room, kind: KIND, data })));
-      return isRefused('rate_limited');
-    });
-    await scene.sendAll(client, room, texts('after the flood', 3));
+    await refusal('forbidden');
+    await client.call('signal', { room, kind: KIND, data: '' });
+    await refusal('rate_limited');
+    await scene.sendAll(client, room, texts('after the refusals', 3));
+    assert.equal(scene.proxy.requests.filter(({ signal }) => signal).length, 2, 'a signal must not be sent again');
     assert.equal(scene.proxy.requests.filter(({ hello }) => hello).length, 1, 'a refusal must not end the connection');
   },
 
