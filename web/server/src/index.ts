@@ -7,7 +7,13 @@ export { messageOf, SYSTEM_USER } from '../../sdk/src/events';
 export type { BotsApi, WebhooksApi } from '../../sdk/src/integrations';
 export type { ModerationApi, ModerationRule, ModerationScope, PostingLimits } from '../../sdk/src/moderation';
 export type { Ask, Asking } from '../../sdk/src/rest';
-export { ServerClient, type BatchOptions, type ServerClientOptions, type ServerRoomFilter, type ServerUserFilter } from '../../sdk/src/server';
+export {
+  ServerClient,
+  type BatchOptions,
+  type ServerClientOptions,
+  type ServerRoomFilter,
+  type ServerUserFilter,
+} from '../../sdk/src/server';
 export { ext, type ActingInboxQuery, type ActingUser, type FileContent } from '../../sdk/src/server-acting';
 export type * from '../../sdk/src/generated/types';
 export type { EnsureDirectRoom, EnsureRoom } from '../../sdk/src/types';
