@@ -86,7 +86,7 @@ pub enum Error {
     NoAddress(SocketAddr),
     #[error("the cluster rejected the join request: {0}")]
     NotLetIn(String),
-    #[error("cannot reach any cluster node to join ({0}); check that the node that issued the token is running and reachable")]
+    #[error("cannot reach any cluster node to join ({0}); check that cluster.join or the join token names a running, reachable node")]
     NobodyThere(String),
     #[error("the join token belongs to a different cluster than the node that responded; create a new token")]
     OtherAuthority,

@@ -42,7 +42,7 @@ pub(super) fn failure_reason(report: &RunReport) -> String {
     match (Conclusion::of(report), &integrity.unfinished) {
         (_, Some(reason)) => problems.map_or_else(|| reason.clone(), |problems| format!("{reason}; until then, {problems}")),
         (Conclusion::ThresholdMissed, None) => missed_thresholds(report),
-        (Conclusion::NotCertified, None) => format!("{}, but the harness was too slow to blame the server", missed_thresholds(report)),
+        (Conclusion::NotCertified, None) => format!("{}; the harness was late too, which may be a cause", missed_thresholds(report)),
         (Conclusion::NoResult, None) => match report.stopped_s {
             Some(at_s) => format!("the run was interrupted after {at_s:.0} s"),
             None => format!("`{}` measured none of its results; the run may have been too short", report.mode),

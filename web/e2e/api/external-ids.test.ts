@@ -36,7 +36,7 @@ test('a backend needs no table of ids', async () => {
   const { id } = await server.ensureRoom({ external_id: 'match/42', owner: ANN, members: [BEN], custom });
   const room = ext('match/42');
   await server.changeMembers(room, { add: [{ user: CAT }], remove: [BEN] });
-  expect(await membersOf(server, room)).toEqual([ids[0], ids[2]].sort());
+  expect(await membersOf(server, room)).toEqual([ids[0]!, ids[2]!].sort());
   await server.post({ room, user: CAT, text: ANN, custom });
   expect((await server.transcript(room)).messages).toMatchObject([{ text: ANN, custom }]);
   expect((await server.room(room)).custom).toEqual(custom);
@@ -50,7 +50,7 @@ test('a backend needs no table of ids', async () => {
   const channel = await server.ensureRoom({ external_id: 'news', kind: 'channel', settings, members: [ANN] });
   expect((await server.as(ANN).inbox({ workspace: ext('league') })).rooms).toMatchObject([{ room: channel.id }]);
   const { users } = await server.as(ANN).ask<{ users: { id: string }[] }>('/v1/users', { query: { ids: [ANN, ids[2]].join(',') } });
-  expect(users.map((user) => user.id).sort()).toEqual([ids[0], ids[2]].sort());
+  expect(users.map((user) => user.id).sort()).toEqual([ids[0]!, ids[2]!].sort());
 });
 
 test('an external id that names nobody fails the request, and the error names its field', async () => {

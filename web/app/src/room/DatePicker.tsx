@@ -1,6 +1,6 @@
 // Asks for the date to jump to.
 
-import { useRef, type ReactNode } from 'react';
+import { useRef, useState, type ReactNode } from 'react';
 import { Popover } from '../components/Popover';
 import { localDate } from '../model/times';
 import { say } from '../words';
@@ -13,6 +13,7 @@ interface DatePickerProps {
 
 export default function DatePicker({ anchor, onClose, onDate }: DatePickerProps): ReactNode {
   const input = useRef<HTMLInputElement>(null);
+  const [today] = useState(() => localDate(Date.now()));
   const go = (): void => {
     const value = input.current?.value;
     if (!value) return;
@@ -30,7 +31,7 @@ export default function DatePicker({ anchor, onClose, onDate }: DatePickerProps)
       >
         <label className="flex-1">
           <span className="block text-xs font-medium text-ink-2">{say('date.field')}</span>
-          <input ref={input} data-first type="date" required className="field mt-1 min-h-10 text-sm" max={localDate(Date.now())} />
+          <input ref={input} data-first type="date" required className="field mt-1 min-h-10 text-sm" max={today} />
         </label>
         <button type="submit" className="btn btn-accent">
           {say('date.go')}
