@@ -13,14 +13,18 @@ use super::task::{READY_LINE, TaskProcess};
 use crate::{cassandra, run};
 
 pub fn one_node() -> Result<Tally> {
-    with_cluster(1, &["--quick-tables"], |_| service_tests(&["cql::", "--skip", "cql::cluster::", "--skip", "cql::snapshot::"]))
+    let filters = ["cql::", "--skip", "cql::cluster::", "--skip", "cql::snapshot::", "--skip", "cql::restore::"];
+    with_cluster(1, &["--quick-tables"], |_| service_tests(&filters))
 }
 
 /// The tests that are too slow for the smoke tier. Snapshots get a node of their own, because a restore runs nodetool per table and node.
+/// So do killed restores, whose seven keyspaces would fill the heap of a shared node.
 pub fn faults() -> Result<Tally> {
     let mut tally = three_nodes("v2")?;
     tally.add(three_nodes("v1")?);
-    tally.add(with_cluster(1, &["--quick-tables"], |_| service_tests(&["cql::snapshot::"]))?);
+    for filter in ["cql::snapshot::", "cql::restore::"] {
+        tally.add(with_cluster(1, &["--quick-tables"], |_| service_tests(&[filter]))?);
+    }
     Ok(tally)
 }
 

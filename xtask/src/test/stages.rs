@@ -164,7 +164,7 @@ pub const STAGES: &[Stage] = &[
     }),
     Services.stage(Suite(NODE), "clients", "the packaged SDKs and generated clients", CLIENTS, suites::clients),
     Services.stage(Suite(&[ServiceTests]), "cassandra/one", "the store on one Cassandra node", CASSANDRA, cassandra::one_node),
-    Services.stage(Alone(&[ServiceTests]), "cassandra/three", "a kill among three nodes, and snapshots", CASSANDRA, cassandra::faults),
+    Services.stage(Alone(&[ServiceTests]), "cassandra/three", "a kill among three nodes, and restores", CASSANDRA, cassandra::faults),
     Services.stage(Suite(NODE), "deploy", "the files in deploy/", DEPLOY, suites::deploy),
     Services.stage(Alone(NODE), "up-cassandra", "`cargo xtask up` on Cassandra", CASSANDRA, || {
         up::run_stage("up-cassandra", up::CASSANDRA_STEPS)
