@@ -24,7 +24,8 @@ class PackageTest(unittest.TestCase):
         example = metadata.metadata("hubbub-chat")["Description"].split("```python")[1].split("```")[0]
         names = {}
         exec(example.replace("http://127.0.0.1:8080", URL), names)
-        self.assertEqual(client.history(names["room"]["id"], after=1)["events"][0]["body"]["message"]["text"], "Where is my parcel?")
+        texts = [message["text"] for message in client.request("GET", f"/v1/server/rooms/{names['room']['id']}/transcript")["messages"]]
+        self.assertEqual(texts, ["From our old chat", "Where is my parcel?"])
 
     def test_a_tenants_user_can_stay_outside_its_workspace(self):
         workspace = client.request("POST", "/v1/server/rooms", {"external_id": "shop", "kind": "workspace", "settings": {"name": "Shop"}})

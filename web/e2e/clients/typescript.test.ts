@@ -59,7 +59,7 @@ test('@hubbub/server installs nothing else, has types, and runs its README', asy
     console.log(JSON.stringify([room.id, typeof access, refusal instanceof WebhookVerificationError]));`;
   const output = await run(process.execPath, ['--input-type=module', '-e', program], { cwd, env: { CHAT_API_KEY: backend.apiKey } });
   const [room, ...rest] = JSON.parse(output) as [string, ...unknown[]];
-  expect([await backend.texts(room), ...rest]).toEqual([['Hello'], 'string', true]);
+  expect([await backend.texts(room), ...rest]).toEqual([['From our old chat', 'Hello'], 'string', true]);
 
   const typed = `import { ServerClient, type ServerUser } from '@hubbub/server';
     const server = new ServerClient({ base: '', apiKey: '' });
