@@ -107,8 +107,8 @@ fn canaries_measure_every_node_pair_and_top_lists_all_nodes() {
 fn canary_losses_count_only_for_nodes_with_a_responder() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::start(folder.path(), 0);
-    // The third node's responder spends its whole rate limit on registering.
-    for (every_ms, burst, per_minute) in [(1_000, 100, 600), (0, 100, 600), (3_600_000, 1, 1)] {
+    // The first node's rate limit refuses every probe of a peer after the first.
+    for (every_ms, burst, per_minute) in [(1_000, 1, 1), (0, 100, 600), (3_600_000, 100, 600)] {
         let token = cluster.nodes.first().map(token);
         let node = cluster.add(token);
         node.set_env("HUBBUB_CANARY_EVERY_MS", every_ms.to_string());
