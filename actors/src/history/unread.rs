@@ -29,7 +29,7 @@ pub(crate) enum Counted {
 
 impl Reader {
     /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events, or more if it finds imported or silent messages. Older messages
-    /// above the marker count, whoever wrote them.
+    /// above the read marker all count as unread, including the user's own.
     pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState, counted: Counted) -> Result<Unread, Error> {
         if state.unread_from.is_none() && state.ordinal <= state.read_ordinal {
             return Ok(Unread::default());
