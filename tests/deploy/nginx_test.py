@@ -19,7 +19,7 @@ UPGRADE = {"Connection": "Upgrade", "Upgrade": "websocket"}
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
-        self.send_response(101 if "Upgrade" in self.headers else 200)
+        self.send_response(101 if "Upgrade" in self.headers else int(self.headers.get("Status", 200)))
         self.end_headers()
         if "Upgrade" in self.headers:
             self.rfile.read()
@@ -67,12 +67,12 @@ class Nginx(unittest.TestCase):
         self.nodes[number].socket.listen(0)
         self.enterContext(socket.create_connection(self.nodes[number].socket.getsockname()))
 
-    def attempts(self, count: int, method: str, headers: dict[str, str], status: int) -> list[int]:
+    def attempts(self, count: int, method: str, headers: dict[str, str], status: int, path: str = "/") -> list[int]:
         """Sends requests, keeps their connections open, and returns how often nginx tried each node."""
         tried: Counter[str] = Counter()
         for _ in range(count):
             connection = self.enterContext(contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)))
-            connection.request(method, "/", headers=headers)
+            connection.request(method, path, headers=headers)
             response = self.enterContext(connection.getresponse())
             self.assertEqual(response.status, status)
             tried.update(response.headers["Tried"].split(", "))
@@ -86,6 +86,14 @@ class Nginx(unittest.TestCase):
     def test_a_node_without_connections_is_not_preferred(self) -> None:
         self.start(0, 1)
         self.assertLessEqual(self.attempts(30, "GET", UPGRADE, 101)[2], 10)
+
+    def test_a_lost_fallback_stream_marks_no_node_as_failed(self) -> None:
+        self.start(0, 1, 2)
+        self.attempts(12, "GET", {"Status": "503"}, 503, "/v1/stream/3-a")
+        self.nodes[2].shutdown()
+        self.power_off(2)
+        # Only the primary servers avoid a dead machine, and they would all be marked by now.
+        self.assertEqual(self.attempts(30, "POST", {}, 200)[2], 3)
 
     def test_restarted_nodes_serve_at_once(self) -> None:
         self.attempts(6, "POST", {}, 502)

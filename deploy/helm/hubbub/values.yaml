@@ -83,6 +83,7 @@ ingress:
   host: ""
   # A kubernetes.io/tls Secret for the controller.
   tlsSecret: ""
+  # The HTTP fallback needs no session affinity, but a response timeout above 20 s and no buffering of /v1/stream.
   annotations: {}
 
 persistence:
