@@ -63,6 +63,11 @@ export class Tab {
     });
   }
 
+  /** For a test that simulates an outage by cutting WebSockets, which the client would otherwise get around. */
+  async refuseHttpFallback(): Promise<void> {
+    await this.context.route(/\/v1\/stream\?/, (route) => route.abort());
+  }
+
   /** Another page of the same browser. */
   beside(page: Page): Tab {
     return new Tab(this.context, page, this.url);

@@ -28,6 +28,7 @@ async function start() {
   const sockets: WebSocketRoute[] = [];
   const network = { losesPosts: false };
   let isDown = false;
+  await tab.refuseHttpFallback();
   await tab.context.routeWebSocket(/./, (socket) => {
     if (isDown) return socket.close();
     const server = socket.connectToServer();

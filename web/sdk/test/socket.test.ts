@@ -159,11 +159,12 @@ describe.each([
   });
 
   test.each(['onclose', 'onerror'] as const)('reports sockets that end with %s while HTTP works, but not an outage', async (event) => {
-    const { errors } = start({ open: dialler(event).open });
+    const { errors } = start({ open: dialler(event).open, httpFallback: false });
     await advance(60_000);
     expect(errors).toEqual([]);
     vi.stubGlobal('fetch', async () => Response.json({}));
     await advance(31_000);
+    await vi.dynamicImportSettled();
     expect(errors[0]).toMatchObject({ reason: 'websocket_blocked', temporary: true, message: expect.stringContaining('WebSocket') });
   });
 

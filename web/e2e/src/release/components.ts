@@ -38,6 +38,7 @@ export class ElementHost {
     });
     const host = new ElementHost(await Tab.open(browser, site.url), site);
     const { context } = host.tab;
+    await host.tab.refuseHttpFallback();
     await context.routeWebSocket(/./, (socket) => (host.sockets ? host.sockets.push(socket, socket.connectToServer()) : socket.close()));
     return host;
   }

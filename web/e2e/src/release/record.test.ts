@@ -34,6 +34,7 @@ interface Task {
 async function signIn(browser: Browser, { url, password }: Task, name: string): Promise<[Tab, () => Promise<void>]> {
   const tab = await Tab.open(browser, url, { serviceWorkers: 'block' });
   let sockets: WebSocketRoute[] | null = [];
+  await tab.refuseHttpFallback();
   await tab.context.routeWebSocket(/./, (socket) => (sockets ? sockets.push(socket, socket.connectToServer()) : socket.close()));
   await tab.signIn({ name, password, display: '', id: '', access: '' });
   const disconnect = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-// The connection core under `Connection` and `RoomViewer`: one WebSocket at a time, with failover, back-off, heartbeats and requests.
+// The connection core under `Connection` and `RoomViewer`: one socket at a time, with failover, back-off, heartbeats and requests.
 // It knows no handshake. Its parts are closures, because minifiers shorten their names and the browser bundle has a size limit.
 
 import type { Address, Addresses } from '../addresses';
@@ -9,6 +9,7 @@ import { LEVEL, type Reconnect } from '../generated/types';
 import { ask } from '../rest';
 import { timerTicker, type Ticker } from '../ticker';
 import type { ServerEvent } from '../types';
+import type { Fallback } from './fallback';
 import { startHeartbeat, type Heartbeat } from './heartbeat';
 import { PING_ID, requestQueue, type RequestFrame, type RequestQueue } from './requests';
 import { onWake } from './wake';
@@ -23,6 +24,8 @@ export interface SocketOptions {
   open?: (url: string, protocol: string) => WebSocket;
   /** Whether a page checks the connection when the network changes or the page returns to the screen. Defaults to true. */
   probeOnWake?: boolean;
+  /** Whether to connect over plain HTTP while WebSockets are blocked. Defaults to true. */
+  httpFallback?: boolean;
 }
 
 export interface CoreOptions extends SocketOptions {
@@ -41,7 +44,7 @@ export interface Protocol {
   onRefused(code: number): void;
   onSignedOut(): void;
   onState(state: ConnectionState): void;
-  onError(error: Error): void;
+  onError: (error: Error) => void;
   /** The protocol level to request on a new socket, if it is not the latest. */
   level?(): number;
 }
@@ -102,6 +105,8 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   /** Whether this socket's server sends the heartbeats. */
   let isServerDriven = false;
   let stopWaking: (() => void) | undefined;
+  /** Loaded when WebSockets first seem blocked. */
+  let fallback: Fallback | undefined;
 
   function setState(next: ConnectionState): void {
     if (state !== next) protocol.onState((state = next));
@@ -127,6 +132,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     requests.setLimit(0);
   }
 
+  function openWebSocket(url: string): WebSocket {
+    return options.open?.(url, SUBPROTOCOL) ?? new WebSocket(url, SUBPROTOCOL);
+  }
+
   async function connect(): Promise<void> {
     drop();
     const own = generation;
@@ -143,7 +152,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       level = protocol.level?.() ?? LEVEL;
       // The level is in the URL, where an older node ignores it.
       const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${level}${options.recentRooms?.query ?? ''}`;
-      socket = options.open?.(url, SUBPROTOCOL) ?? new WebSocket(url, SUBPROTOCOL);
+      socket = fallback?.open(url, address.base) ?? openWebSocket(url);
     } catch (error) {
       if (isCurrent()) protocol.onError(error instanceof Error ? error : new Error(String(error)));
       if (!isCurrent()) return;
@@ -192,8 +201,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   /** Browsers hide why a socket failed. A failure both before and after an HTTP response is not an outage. */
   function detectBlocking(failed: Address): void {
     if (reachable.delete(failed)) {
-      const message = `${failed.base} answers HTTP but no WebSocket opens; check proxies, firewalls and the page's CSP`;
-      protocol.onError(new RequestError('offline', message, undefined, 'websocket_blocked'));
+      import('./fallback').then(({ createFallback }) => {
+        const message = (fallback ??= createFallback(options, openWebSocket, connect)).onBlocked(failed.base);
+        if (message) protocol.onError(new RequestError('offline', message, undefined, 'websocket_blocked'));
+      }, protocol.onError);
     } else {
       ask(failed.base, '/v1/server', null).then(
         () => state === 'open' || reachable.add(failed),

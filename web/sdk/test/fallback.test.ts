@@ -1,0 +1,227 @@
+// The HTTP fallback: when a client takes it and leaves it, and what it does when its requests fail.
+
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { ClientInit } from '../src';
+import { openStream } from '../src/socket/stream';
+import { RoomViewer } from '../src/viewer';
+import { advance, newClient, range } from './fake-client';
+import { FakeNetwork } from './fake-network';
+import { FakeServer } from './fake-server';
+
+let server: FakeServer;
+let network: FakeNetwork;
+beforeEach(() => {
+  server = new FakeServer();
+  server.create('a');
+  network = new FakeNetwork(server);
+  vi.stubGlobal('fetch', network.fetch);
+});
+
+/** Like `advance`, but lets the fallback's module load meanwhile, which takes real time. */
+async function pass(ms: number): Promise<void> {
+  for (let left = ms; left > 0; left -= 500) {
+    await advance(Math.min(left, 500));
+    await vi.dynamicImportSettled();
+  }
+}
+
+function start(options: Partial<ClientInit> = {}) {
+  const client = newClient(server, { open: network.open, ...options });
+  const seqs: number[] = [];
+  const errors: Error[] = [];
+  const states: string[] = [];
+  client.rooms.on('event', ({ seq }) => seqs.push(seq));
+  client.on('error', (error) => errors.push(error));
+  client.connection.on('state', (state) => states.push(state));
+  client.start();
+  const post = async (text: string) => client.stored(await client.post('a', text));
+  return { client, seqs, errors, states, post };
+}
+
+describe('choosing the transport', () => {
+  test.each<[string, Partial<FakeNetwork>, number, string[]]>([
+    ['refuses WebSockets', {}, 2_000, ['stream']],
+    ['leaves upgrades unanswered', { webSockets: 'ignored' }, 27_000, ['stream']],
+    ['also buffers responses', { isBuffering: true }, 4_000, ['stream', 'poll']],
+  ])('behind a proxy that %s, a client sends, receives and resumes without an error', async (_, faults, ms, modes) => {
+    Object.assign(network, faults);
+    const { client, seqs, errors, post } = start();
+    await pass(ms);
+    expect([client.connection.state, network.modes]).toEqual(['open', modes]);
+    const stored = post('é 👋\n\u2028');
+    await pass(500);
+    await stored;
+    server.disconnect();
+    server.post('a', 3);
+    await pass(2_000);
+    expect([seqs, errors, network.modes]).toEqual([range(2, 5), [], [...modes, modes.at(-1)]]);
+    expect(server.eventsOf('a')[1]!.body).toEqual({ message: { text: 'é 👋\n\u2028' } });
+  });
+
+  test('a client with several addresses gets through a buffering proxy too', async () => {
+    Object.assign(network, { webSockets: 'ignored', isBuffering: true });
+    const { client, errors } = start({ base: ['http://a', 'http://b', 'http://c'] });
+    await pass(30_000);
+    expect([client.connection.state, errors]).toEqual(['open', []]);
+  });
+
+  test('a viewer takes it too', async () => {
+    const viewer = new RoomViewer({ url: 'http://server', room: 'a', open: network.open });
+    onTestFinished(() => viewer.stop());
+    viewer.start();
+    await pass(6_000);
+    expect([viewer.state, network.modes]).toEqual(['live', ['stream']]);
+  });
+
+  test('a runtime that cannot stream a response polls at once', async () => {
+    vi.stubGlobal('Response', class {});
+    const { client } = start();
+    await pass(2_000);
+    expect([client.connection.state, network.modes]).toEqual(['open', ['poll']]);
+  });
+
+  test('an outage does not cause it', async () => {
+    network.isDown = true;
+    const { client, errors } = start();
+    await pass(60_000);
+    Object.assign(network, { isDown: false, webSockets: 'allowed' });
+    await pass(16_000);
+    expect([client.connection.state, network.modes, errors]).toEqual(['open', [], []]);
+  });
+
+  test('a node that refused every connection for a while gets a WebSocket afterwards', async () => {
+    network.openStatus = 503;
+    const { client } = start();
+    await pass(60_000);
+    Object.assign(network, { openStatus: 200, webSockets: 'allowed', modes: [] });
+    await pass(16_000);
+    expect([client.connection.state, network.modes]).toEqual(['open', []]);
+  });
+
+  test('a client returns to a WebSocket without going offline, and loses nothing', async () => {
+    const { seqs, errors, states, post } = start();
+    await pass(2_000);
+    states.length = 0;
+    network.webSockets = 'allowed';
+    const stored: Promise<unknown>[] = [];
+    for (const n of range(1, 30)) {
+      stored.push(post(`message ${n}`));
+      await pass(500);
+    }
+    await Promise.all(stored);
+    expect([states, errors, seqs, network.streams.size]).toEqual([['moving', 'open'], [], range(2, 31), 0]);
+  });
+
+  test('a client probes less and less often, and a stopped one leaves nothing running', async () => {
+    const { client } = start();
+    await pass(2_000);
+    const dials = network.dials;
+    await advance(1_000_000);
+    expect([network.dials - dials, network.modes.length]).toEqual([7, 1]);
+    client.stop();
+    await advance(100);
+    expect([vi.getTimerCount(), network.streams.size]).toEqual([0, 0]);
+  });
+
+  test('an application can turn it off', async () => {
+    const { errors } = start({ httpFallback: false });
+    await pass(10_000);
+    expect([errors[0], network.modes]).toMatchObject([{ reason: 'websocket_blocked' }, []]);
+  });
+
+  test('a server without it causes an error, and even a slow WebSocket is then used', async () => {
+    network.openStatus = 404;
+    const { client, errors } = start();
+    await pass(10_000);
+    expect(errors[0]).toMatchObject({ reason: 'websocket_blocked', message: expect.stringContaining('fallback fails too') });
+    network.webSockets = 'slow';
+    await pass(20_000);
+    expect(client.connection.state).toBe('open');
+  });
+
+  test("a refusal's Retry-After is obeyed", async () => {
+    Object.assign(network, { openStatus: 503, retryAfterS: 30 });
+    start();
+    await pass(29_000);
+    expect(network.modes).toHaveLength(1);
+    await pass(5_000);
+    expect(network.modes).toHaveLength(2);
+  });
+});
+
+describe.each([
+  ['streaming', false],
+  ['polling', true],
+])('a %s connection', (_, isPolling) => {
+  async function open() {
+    const frames: string[] = [];
+    const codes: number[] = [];
+    const listener = { onOpen() {}, onFrame: (frame: string) => frames.push(frame), onClose: (code: number) => codes.push(code) };
+    const stream = openStream('http://server', '?level=5', isPolling, listener);
+    await advance(100);
+    const ping = (id: number, padding: string = ''): void => stream.send(JSON.stringify({ ping: { id, padding } }));
+    return { stream, frames, codes, ping };
+  }
+  const pinged = (): number[] => server.all('ping').map(({ id }) => id);
+
+  test('keeps the order of frames through failed requests, lost responses and back-pressure', async () => {
+    const { frames, codes, ping } = await open();
+    network.faults.POST = ['lost', 502, ...Array<'busy'>(10).fill('busy'), 'hang'];
+    network.faults.GET = ['lost', 503];
+    for (const id of range(1, 5)) {
+      ping(id);
+      await advance(50);
+    }
+    await advance(35_000);
+    expect([pinged(), codes]).toEqual([range(1, 5), []]);
+    expect(frames).toEqual(range(1, 5).map((id) => JSON.stringify({ pong: { id } })));
+  });
+
+  test('batches frames up to a limit, and sends a larger one alone', async () => {
+    const { ping } = await open();
+    for (const [index, size] of [30_000, 30_000, 30_000, 70_000, 0].entries()) ping(index + 1, 'x'.repeat(size));
+    await advance(100);
+    expect([network.batches, pinged()]).toEqual([[2, 1, 1, 1], range(1, 5)]);
+  });
+
+  test.each([
+    [[502, 502, 502, 502], 1006],
+    [[409], 1006],
+    [[404], 1006],
+    [[413], 1009],
+  ])('ends after the statuses %j with %i, and sends nothing after the hole', async (statuses, code) => {
+    const { codes, ping } = await open();
+    network.faults.POST = [...statuses];
+    ping(1);
+    await advance(50);
+    ping(2);
+    await advance(3_000);
+    expect([codes, pinged(), network.streams.size]).toEqual([[code], [], 0]);
+  });
+
+  test("reports the node's close code, although a POST failed first", async () => {
+    const { codes, ping } = await open();
+    network.faults.POST = [404];
+    ping(1);
+    await advance(100);
+    server.disconnect(4102);
+    await advance(3_000);
+    expect(codes).toEqual([4102]);
+  });
+
+  test('sends its last frames when it is closed, and reports nothing more', async () => {
+    const { stream, frames, codes, ping } = await open();
+    ping(1);
+    stream.close();
+    await advance(100);
+    expect([network.batches, frames, codes, network.streams.size]).toEqual([[1], [], [], 0]);
+  });
+});
+
+test("a proxy's own page in place of a poll ends the connection", async () => {
+  const onClose = vi.fn();
+  network.faults.GET = [200];
+  openStream('http://server', '?level=5', true, { onOpen() {}, onFrame() {}, onClose });
+  await advance(100);
+  expect(onClose.mock.calls).toEqual([[1006, undefined]]);
+});
