@@ -11,7 +11,7 @@ import { Cluster } from './conformance/cluster';
 import type { Driver } from './conformance/driver-process';
 import { selectDrivers } from './conformance/languages';
 import { MUTANTS, withMutant } from './conformance/mutants';
-import { FaultProxy } from './conformance/proxy';
+import { FaultProxy, type Transport } from './conformance/proxy';
 import { OPTIONAL_SCENARIOS, SCENARIOS } from './conformance/scenarios';
 import { NodeKill } from './conformance/scenarios/node-kill';
 import { Scene, type Scenario } from './conformance/scene';
@@ -22,15 +22,31 @@ const isOverloaded = loadavg()[0]! > 4 * availableParallelism();
 // The timeout allows for a first build; each step of a scenario has a shorter one.
 vi.setConfig({ maxConcurrency: isOverloaded ? 8 : 24, testTimeout: 540_000 });
 
+interface Target {
+  label: string;
+  language: string;
+  transport?: Transport;
+}
+
+const FALLBACKS: Transport[] = ['streaming', 'polling'];
 const starters = selectDrivers(process.env);
 const hasOptional = !('custom' in starters) || process.env.HUBBUB_CONFORMANCE_OPTIONAL === '1';
 const drivers = new Map<string, Promise<Driver>>();
+/** Only the TypeScript SDK has the HTTP fallback. */
+const targets = Object.keys(starters).flatMap((language): Target[] => [
+  { label: language, language },
+  ...(language === 'typescript' ? FALLBACKS : []).map((transport) => ({
+    label: `${language} over HTTP ${transport}`,
+    language,
+    transport,
+  })),
+]);
 let cluster: Cluster;
 
 /** A driver starts with its first test, so `-t LANGUAGE` builds no other package. */
-async function run(language: string, scenario: Scenario): Promise<void> {
+async function run({ language, transport }: Target, scenario: Scenario): Promise<void> {
   if (!drivers.has(language)) drivers.set(language, starters[language]!());
-  await Scene.run(cluster, await drivers.get(language)!, scenario);
+  await Scene.run(cluster, await drivers.get(language)!, scenario, transport);
 }
 
 beforeAll(async () => {
@@ -42,7 +58,7 @@ afterAll(() => Promise.allSettled([...drivers.values()].map(async (driver) => (a
 
 describe('with all nodes running', () => {
   for (const [name, scenario] of Object.entries({ ...SCENARIOS, ...(hasOptional && OPTIONAL_SCENARIOS) })) {
-    for (const language of Object.keys(starters)) test.concurrent(`${language}: ${name}`, () => run(language, scenario));
+    for (const target of targets) test.concurrent(`${target.label}: ${name}`, () => run(target, scenario));
   }
 
   for (const mutant of 'typescript' in starters ? MUTANTS : []) {
@@ -77,7 +93,7 @@ describe('with all nodes running', () => {
 // Last, because the node stays down.
 describe('with a node killed', () => {
   const kill = new NodeKill();
-  for (const language of Object.keys(starters)) {
-    test.concurrent(`${language}: a killed node under traffic`, () => kill.participate((scenario) => run(language, scenario)));
+  for (const target of targets) {
+    test.concurrent(`${target.label}: a killed node under traffic`, () => kill.participate((scenario) => run(target, scenario)));
   }
 });

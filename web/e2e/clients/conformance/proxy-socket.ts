@@ -1,6 +1,5 @@
-// One WebSocket through the fault proxy: the client's side, the node's side, and what has passed between them.
+// One connection through the fault proxy: the client's side, the node's side, and what has passed between them.
 
-import WebSocket from 'ws';
 import type { Rules } from './faults';
 import { decodeFrame, encodeFrame, summarize, type ClientFrame, type ServerFrame } from './frames';
 
@@ -10,6 +9,19 @@ export interface SocketHost {
   readonly fromClient: Rules<ClientFrame, ProxySocket>;
   readonly fromServer: Rules<ServerFrame, ProxySocket>;
   log(line: string): void;
+}
+
+/** One side of a connection: a `ws` WebSocket, or its counterpart for the HTTP fallback. */
+export interface Side {
+  readonly protocol: string;
+  on(event: 'message', listener: (data: Buffer, binary: boolean) => void): unknown;
+  on(event: 'close', listener: (code: number) => void): unknown;
+  on(event: 'ping' | 'error', listener: () => void): unknown;
+  send(data: Uint8Array | string, options: { binary: boolean }): void;
+  close(code?: number): void;
+  terminate(): void;
+  ping?(): void;
+  pause?(): void;
 }
 
 /** These close codes mean that no close frame, or none with a code, was received. They cannot be sent. */
@@ -33,8 +45,8 @@ export class ProxySocket {
     private readonly host: SocketHost,
     private readonly label: string,
     readonly node: number,
-    private readonly client: WebSocket,
-    private readonly server: WebSocket,
+    private readonly client: Side,
+    private readonly server: Side,
   ) {
     this.binary = server.protocol.endsWith('msgpack');
     this.log(`opened to node ${node}`);
@@ -42,7 +54,7 @@ export class ProxySocket {
     server.on('message', (data: Buffer, binary) => this.onServerFrame(data, binary));
     client.on('ping', () => {
       this.pings++;
-      if (this.open) server.ping();
+      if (this.open) server.ping?.();
     });
     client.on('close', (code) => this.onClose('client', code, server));
     server.on('close', (code) => {
@@ -74,7 +86,7 @@ export class ProxySocket {
   /** Leaves the client's connection open but stops reading and writing, so even ping and close frames get no response. */
   silence(): void {
     this.end('silenced');
-    this.client.pause();
+    this.client.pause?.();
     this.server.terminate();
   }
 
@@ -109,7 +121,7 @@ export class ProxySocket {
     this.client.send(data, { binary });
   }
 
-  private onClose(side: string, code: number, other: WebSocket): void {
+  private onClose(side: string, code: number, other: Side): void {
     if (!this.open) return;
     this.end(`closed by the ${side} with ${code}`);
     if (code === ABNORMAL) other.terminate();

@@ -9,6 +9,7 @@ import { freePort } from '../../src/ports';
 import { Fault, Rules } from './faults';
 import type { ClientFrame, ServerFrame } from './frames';
 import { ProxySocket, type SocketHost } from './proxy-socket';
+import { ClientStream, NodeStream } from './proxy-stream';
 
 /** A response that the node has produced and the client has not yet received. */
 export interface HttpResponse {
@@ -19,6 +20,10 @@ export interface HttpResponse {
   body: Buffer;
 }
 
+/** What the proxy lets through. `streaming` refuses WebSockets, and `polling` also withholds streaming responses. */
+export type Transport = 'websocket' | 'streaming' | 'polling';
+
+const STREAM_PATH = '/v1/stream';
 const LOG_LINES = 60;
 
 export function respond(out: ServerResponse, { status, headers, body }: Omit<HttpResponse, 'path'>): void {
@@ -40,15 +45,20 @@ export class FaultProxy implements SocketHost {
   readonly lines: string[] = [];
   private readonly outages: Fault<ProxySocket>[] = [];
   private readonly routes = new Map<string, (out: ServerResponse) => Promise<void>>();
+  /** The fallback's connections, by path. */
+  private readonly streams = new Map<string, ClientStream>();
   private readonly servers: Server[] = [];
   private readonly connections = new Set<Duplex>();
   private readonly startedAt = Date.now();
   private online: Promise<void> = Promise.resolve();
 
-  private constructor(private readonly nodes: readonly string[]) {}
+  private constructor(
+    private readonly nodes: readonly string[],
+    private readonly transport: Transport,
+  ) {}
 
-  static async start(nodes: readonly string[]): Promise<FaultProxy> {
-    const proxy = new FaultProxy(nodes);
+  static async start(nodes: readonly string[], transport: Transport = 'websocket'): Promise<FaultProxy> {
+    const proxy = new FaultProxy(nodes, transport);
     for (const node of nodes.keys()) await proxy.listen(node);
     return proxy;
   }
@@ -115,6 +125,9 @@ export class FaultProxy implements SocketHost {
     const route = this.routes.get(path);
     if (route) return route(out);
     this.paths.push(path);
+    if (path === STREAM_PATH) return this.onStream(node, incoming, out);
+    const stream = this.streams.get(path);
+    if (stream) return stream.onRequest(incoming, out);
     const upstream = request(this.nodes[node]!, { path: incoming.url, method: incoming.method, headers: incoming.headers, agent: false });
     upstream.on('error', () => out.destroy());
     const [reply] = (await once(incoming.pipe(upstream), 'response')) as [IncomingMessage];
@@ -126,8 +139,23 @@ export class FaultProxy implements SocketHost {
     if (!faulted) respond(out, response);
   }
 
+  private async onStream(node: number, incoming: IncomingMessage, out: ServerResponse): Promise<void> {
+    const isPolling = new URLSearchParams(incoming.url!.split('?')[1]).has('poll');
+    // A buffering proxy waits for the end of the response, which never comes.
+    if (this.transport === 'polling' && !isPolling) return;
+    await this.online;
+    const upstream = await NodeStream.open(this.nodes, node, incoming.url!, isPolling);
+    await this.online;
+    if (out.destroyed) return upstream.terminate();
+    const client = new ClientStream(out, upstream.opened, isPolling);
+    this.streams.set(`${STREAM_PATH}/${upstream.opened.id}`, client);
+    this.sockets.push(new ProxySocket(this, `stream ${this.sockets.length + 1}`, node, client, upstream));
+    void upstream.relay();
+  }
+
   private async onUpgrade(node: number, incoming: IncomingMessage, connection: Duplex, head: Buffer): Promise<void> {
     connection.on('error', () => connection.destroy());
+    if (this.transport !== 'websocket') return void connection.end('HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n');
     await this.online;
     const offered = incoming.headers['sec-websocket-protocol']?.split(/\s*,\s*/) ?? [];
     const upstream = new WebSocket(`${this.nodes[node]!.replace('http', 'ws')}${incoming.url}`, offered, { perMessageDeflate: false });

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster, User } from './cluster';
 import { CommandError, type Driver, type DriverClient } from './driver-process';
 import type { Fault } from './faults';
-import { FaultProxy } from './proxy';
+import { FaultProxy, type Transport } from './proxy';
 import { expectPrefix, Transcript, TranscriptMismatch } from './transcript';
 
 export type Scenario = (scene: Scene) => Promise<void>;
@@ -43,9 +43,9 @@ export class Scene {
   ) {}
 
   /** Rejects as soon as a transcript departs from the server's history, whatever the scenario is waiting for. */
-  static async run(cluster: Cluster, driver: Driver, scenario: Scenario): Promise<void> {
+  static async run(cluster: Cluster, driver: Driver, scenario: Scenario, transport?: Transport): Promise<void> {
     const [user, peer] = await Promise.all([cluster.user(), cluster.user()]);
-    const scene = new Scene(cluster, driver, await FaultProxy.start(cluster.urls), user, peer);
+    const scene = new Scene(cluster, driver, await FaultProxy.start(cluster.urls, transport), user, peer);
     try {
       await Promise.race([scenario(scene).then(() => scene.conclude()), scene.watch()]);
     } catch (error) {
