@@ -11,6 +11,7 @@ mod support {
     pub mod auth;
     pub mod certificate;
     pub mod edge;
+    pub mod fallback_client;
     pub mod router;
     pub mod server;
     pub mod tls_client;

@@ -17,6 +17,7 @@ mod support {
     pub mod certificate;
     pub mod cluster;
     pub mod collector;
+    pub mod fallback_client;
     pub mod interrupt;
     pub mod interrupted_restore;
     pub mod store_process;

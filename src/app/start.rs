@@ -11,6 +11,7 @@ use features::moderation::Moderation;
 use features::transfer::Transfers;
 use futures_util::FutureExt;
 use hubbub_edge::ConnectionBudget;
+use hubbub_edge::fallback::Fallback;
 use hubbub_http::Services;
 use rustix::process::{Resource, getrlimit};
 use store::ephemeral::Cache;
@@ -103,6 +104,9 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let router = router::router(config, &auth, &node, &active, &workers, services, work).merge(router::probes(&startup.health));
     let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
     listener.set_capacity(budget, move || hellos.is_full());
+    if additions.edge.http_fallback {
+        listener.set_fallback(Fallback::for_node(&node, &startup.cluster.member.derive_secret("hubbub http fallback")?, &config.limits));
+    }
     usage::sample_usage(memory, node.clone(), &listener, &workers);
     let membership = startup.cluster.member.membership().clone();
     features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));

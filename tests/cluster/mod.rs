@@ -3,6 +3,7 @@
 mod accounts;
 mod balance;
 mod binding;
+mod fallback;
 mod observability;
 mod replacement;
 mod restore;

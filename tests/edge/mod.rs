@@ -2,6 +2,7 @@
 
 mod attention;
 mod capacity;
+mod fallback;
 mod frames;
 mod heartbeats;
 mod hello;

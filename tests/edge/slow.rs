@@ -15,14 +15,14 @@ use crate::support::edge::{TestEdge, message, room, user};
 use crate::support::ws_client::{Client, Received};
 
 /// The number of 16 KiB messages that is twice what loopback sockets buffer.
-const FLOOD: u64 = 1024;
+pub(super) const FLOOD: u64 = 1024;
 
 /// A flood can outlast the default `slow_ms` on a busy machine, which would close the stalled reader too early.
 pub(super) fn without_slow_timeout() -> Limits {
     Limits { slow_ms: u32::MAX, ..Limits::default() }
 }
 
-fn flood(edge: &TestEdge, to: RoomId, seqs: std::ops::RangeInclusive<u64>, neighbour: &mut Client) {
+pub(super) fn flood(edge: &TestEdge, to: RoomId, seqs: std::ops::RangeInclusive<u64>, neighbour: &mut Client) {
     let text = "x".repeat(16 * 1024);
     for seq in seqs {
         edge.broadcast(to, vec![message(to, seq, &text)]);

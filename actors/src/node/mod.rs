@@ -2,6 +2,7 @@
 
 mod access;
 mod client_events;
+mod fallback;
 mod health;
 mod inbox;
 mod load;

@@ -161,6 +161,7 @@ impl Services {
             on_revoked: Default::default(),
             on_metrics: Default::default(),
             on_report: Default::default(),
+            on_fallback: Default::default(),
         });
         Self {
             config,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
-use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, UserFilter};
+use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, FallbackResponse, UserFilter};
 use tokio::time::Instant;
 
 use super::{messages, rescan, resync};
@@ -41,6 +41,13 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, until:
         ExtraRequest::ConfirmChanges { changes, slots } => {
             let is_confirmed = rescan::confirm(ctx, &UnconfirmedChanges { changes, slots: slots.into_iter().collect() });
             if is_confirmed { ExtraResponse::ConfirmChanges {} } else { ExtraResponse::Unavailable }
+        }
+        ExtraRequest::Fallback { stream, request } => {
+            let response = match ctx.on_fallback.get() {
+                Some(handle) => handle(stream, request).await,
+                None => FallbackResponse::Gone {},
+            };
+            ExtraResponse::Fallback { response }
         }
     }
 }

@@ -17,8 +17,9 @@ mod table_diff;
 use std::sync::{Arc, OnceLock};
 
 use cluster::Ring;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use schema::peer::PeerResponse;
+use schema::peer::{FallbackRequest, FallbackResponse, PeerResponse};
 use schema::{LoginId, UserId};
 
 use crate::clock::now_ms;
@@ -51,6 +52,9 @@ pub type OnRevoked = Box<dyn Fn(LoginId) + Send + Sync>;
 /// Returns each named metric, summed over its labels.
 pub type OnMetrics = Box<dyn Fn(&[String]) -> Vec<(String, f64)> + Send + Sync>;
 
+/// Runs a request on the HTTP fallback's stream with this ID.
+type OnFallback = Box<dyn Fn(String, FallbackRequest) -> BoxFuture<'static, FallbackResponse> + Send + Sync>;
+
 /// Handles what other nodes send.
 pub struct Inbound {
     pub ring: Arc<Ring>,
@@ -74,6 +78,7 @@ pub struct Inbound {
     pub on_revoked: OnceLock<OnRevoked>,
     pub on_metrics: OnceLock<OnMetrics>,
     pub on_report: OnceLock<Box<dyn Fn() -> String + Send + Sync>>,
+    pub(crate) on_fallback: OnceLock<OnFallback>,
 }
 
 impl Inbound {

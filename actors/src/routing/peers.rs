@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cluster::NodeId;
-use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
+use cluster::link::{ConnectionObserver, LinkHandler, Mesh, ReceivedMessage, ReceivedRequest, SenderInfo};
 use cluster::recovery::Recovery;
 use schema::client::RoomCommand;
 use schema::peer::{ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
@@ -135,6 +135,10 @@ impl Peers {
     /// Like [`Self::rpc`].
     pub(crate) async fn rpc_extra(&self, to: NodeId, request: &ExtraRequest) -> Option<ExtraResponse> {
         self.call_owner(to, to_msgpack(request), REQUEST_DEADLINE).await
+    }
+    /// Like [`Self::rpc_extra`], for a request that waits for an event.
+    pub(crate) async fn rpc_waiting(&self, to: NodeId, request: &ExtraRequest) -> Option<ExtraResponse> {
+        self.call_owner(to, to_msgpack(request), Mesh::WAITING_TIMEOUT).await
     }
     /// Also ends when `to` is replaced, which may be long before its link closes.
     async fn call_owner<Response: DeserializeOwned>(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<Response> {

@@ -41,6 +41,10 @@ struct DialledPeer {
 }
 
 impl Mesh {
+    /// The timeout of a request that waits for an event. Its duration says nothing about the peer's fitness.
+    #[doc(hidden)]
+    pub const WAITING_TIMEOUT: Duration = Duration::from_secs(25);
+
     /// Creates a mesh without peers. Its connections run on the current runtime, wherever its methods are called later.
     pub fn new<T: Transport>(transport: Arc<T>, local: NodeId, lane: Lane, limits: Limits, observer: Arc<dyn ConnectionObserver>) -> Self {
         Self::with_quiet_links(transport, local, lane, limits, observer, QuietLinks::default())
@@ -97,7 +101,8 @@ impl Mesh {
 
     /// Queues a request before the future is polled, in order with messages. Fails at once if the node is unreachable or unknown.
     pub fn request(&self, to: NodeId, body: Bytes, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
-        let work = (self.lane == Lane::Chat && body[..] != PROBE).then(|| (self.quiet_links.clone(), self.quiet_links.now_ms()));
+        let is_work = self.lane == Lane::Chat && body[..] != PROBE && timeout != Self::WAITING_TIMEOUT;
+        let work = is_work.then(|| (self.quiet_links.clone(), self.quiet_links.now_ms()));
         let pending = self.inner.read().peers.get(&to).map(|dialled| dialled.peer.request(body, timeout));
         async move {
             let response = pending.ok_or(CallError::Away)?.await;

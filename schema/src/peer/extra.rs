@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{PeerMessage, RoomView, Topic};
+use super::{FallbackRequest, FallbackResponse, PeerMessage, RoomView, Topic};
 use crate::event::Event;
 use crate::id::{RoomId, SlotId, UserId};
 
@@ -57,6 +57,8 @@ pub enum ExtraRequest {
     /// To a session owner: these membership changes, each with its seq, are leaving the caller's tails. The recipient rereads the room
     /// list of each user whose notification it has not received. `slots` are session slots with more changes than the caller could list.
     ConfirmChanges { changes: Vec<(UserId, RoomId, u64)>, slots: Vec<SlotId> },
+    /// To the node that holds a stream of the HTTP fallback, from feature level 4. The sender has checked the client's secret.
+    Fallback { stream: String, request: FallbackRequest },
 }
 
 #[doc(hidden)]
@@ -69,6 +71,8 @@ pub enum ExtraResponse {
     Join { rooms: Vec<Option<JoinedRoom>> },
     /// The recipient has received, or will reread, every change.
     ConfirmChanges {},
+    /// The result on the node that holds the stream.
+    Fallback { response: FallbackResponse },
 }
 
 #[doc(hidden)]

@@ -4,6 +4,7 @@
 //! reader ignores unknown fields. The link identifies the sender.
 
 mod extra;
+mod fallback;
 mod message;
 mod position;
 mod receipts;
@@ -13,6 +14,8 @@ pub mod trace;
 
 #[doc(hidden)]
 pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, UserFilter};
+#[doc(hidden)]
+pub use fallback::{FallbackRequest, FallbackResponse};
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
 #[doc(hidden)]
 pub use position::{Position, Topic, TopicChange};

@@ -3,9 +3,9 @@
 use schema::client::{ClientEvent, Read, RequestHeader, RoomCommand, Status};
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::peer::{
-    DraftState, ExtraMessage, ExtraRequest, ExtraResponse, Forwarded, JoinedRoom, MessageReceipts, Outcome, PeerMessage, PeerRequest,
-    PeerResponse, Position, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot, RoomUpdates, RoomView, SessionRoom,
-    SessionSnapshot, Topic, TopicChange, UserChange, UserState,
+    DraftState, ExtraMessage, ExtraRequest, ExtraResponse, FallbackRequest, FallbackResponse, Forwarded, JoinedRoom, MessageReceipts,
+    Outcome, PeerMessage, PeerRequest, PeerResponse, Position, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot,
+    RoomUpdates, RoomView, SessionRoom, SessionSnapshot, Topic, TopicChange, UserChange, UserState,
 };
 use schema::rest::Committed;
 use schema::server::{Done, Refusal, UserStatus};
@@ -229,7 +229,12 @@ fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
 
 fn extra_requests() -> Vec<(&'static str, ExtraRequest)> {
     let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40), read_ordinal: None };
+    let fallback = |request| ExtraRequest::Fallback { stream: "3-a".into(), request };
     samples!(ExtraRequest {
+        Fallback "fallback_send" => fallback(FallbackRequest::Send { seq: 1, lines: "{}\n".into() }),
+        Fallback "fallback_wait" => fallback(FallbackRequest::Wait { seq: 1 }),
+        Fallback "fallback_poll" => fallback(FallbackRequest::Poll { seq: 1 }),
+        Fallback "fallback_close" => fallback(FallbackRequest::Close {}),
         Join "join" => ExtraRequest::Join { rooms: vec![join] },
         ConfirmChanges "confirm_changes" => ExtraRequest::ConfirmChanges { changes: vec![(ann(), room(), 5)], slots: vec![SlotId(7)] },
     })
@@ -238,7 +243,13 @@ fn extra_requests() -> Vec<(&'static str, ExtraRequest)> {
 fn extra_responses() -> Vec<(&'static str, ExtraResponse)> {
     let tail = vec![event(41, 30, EventBody::Erased)];
     let joined = JoinedRoom { head: 41, online: 2, tail, view: Some(Box::new(view())), last_mention: None };
+    let fallback = |response| ExtraResponse::Fallback { response };
     samples!(ExtraResponse {
+        Fallback "fallback_done" => fallback(FallbackResponse::Done {}),
+        Fallback "fallback_piece" => fallback(FallbackResponse::Piece { text: "data: {}".into() }),
+        Fallback "fallback_busy" => fallback(FallbackResponse::Busy {}),
+        Fallback "fallback_out_of_sequence" => fallback(FallbackResponse::OutOfSequence {}),
+        Fallback "fallback_gone" => fallback(FallbackResponse::Gone {}),
         Unavailable "unavailable" => ExtraResponse::Unavailable,
         Join "join" => ExtraResponse::Join { rooms: vec![Some(joined), None] },
         ConfirmChanges "confirm_changes" => ExtraResponse::ConfirmChanges {},

@@ -16,6 +16,7 @@ pub struct Additions {
     pub auth: AuthAdditions,
     pub cluster: ClusterAdditions,
     pub cql: CqlAdditions,
+    pub edge: EdgeAdditions,
     pub limits: LimitsAdditions,
     pub oidc: OidcAdditions,
     pub privacy: PrivacyAdditions,
@@ -115,6 +116,20 @@ pub struct CqlAdditions {
 impl Default for CqlAdditions {
     fn default() -> Self {
         Self { append_gap_ms: 50 }
+    }
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct EdgeAdditions {
+    /// Serve clients that cannot open a WebSocket over plain HTTP, at `/v1/stream`. Set it on every node.
+    pub http_fallback: bool,
+}
+
+impl Default for EdgeAdditions {
+    fn default() -> Self {
+        Self { http_fallback: true }
     }
 }
 

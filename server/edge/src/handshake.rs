@@ -69,8 +69,7 @@ impl Handshake {
             None => None,
             Some(_) => Some(offers.find_map(Format::from_subprotocol).ok_or(Refused::Subprotocol)?),
         };
-        let level = level(request.uri.query()).ok_or(Refused::Level)?;
-        let recent = parameter(request.uri.query(), "recent=").filter(|_| level >= RECENT_LEVEL).and_then(|count| count.parse().ok());
+        let (level, recent) = read_query(request.uri.query()).ok_or(Refused::Level)?;
         Ok(Self { format: format.unwrap_or_default(), level, recent, accept: accept(key), subprotocol: format.map(Format::subprotocol) })
     }
 
@@ -83,12 +82,14 @@ impl Handshake {
     }
 }
 
-/// The default is level 1. The level is in the query instead of `hello`, because older nodes ignore the query.
-fn level(query: Option<&str>) -> Option<u8> {
-    parameter(query, "level=").map_or(Some(1), |value| value.parse().ok())
+/// Returns `level`, which defaults to 1, and `recent`. They are in the query instead of `hello`, because older nodes ignore the query.
+pub(crate) fn read_query(query: Option<&str>) -> Option<(u8, Option<u32>)> {
+    let level: u8 = parameter(query, "level=").map_or(Some(1), |value| value.parse().ok())?;
+    let recent = parameter(query, "recent=").filter(|_| level >= RECENT_LEVEL).and_then(|count| count.parse().ok());
+    Some((level, recent))
 }
 
-fn parameter<'a>(query: Option<&'a str>, prefix: &str) -> Option<&'a str> {
+pub(crate) fn parameter<'a>(query: Option<&'a str>, prefix: &str) -> Option<&'a str> {
     query?.split('&').find_map(|field| field.strip_prefix(prefix))
 }
 

@@ -9,6 +9,8 @@ mod budget;
 mod certificates;
 mod compat;
 pub mod decode;
+#[doc(hidden)]
+pub mod fallback;
 pub mod frame;
 pub mod handshake;
 pub mod heartbeat;

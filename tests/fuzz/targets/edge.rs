@@ -1,6 +1,7 @@
-//! The WebSocket transport: RFC 6455 frames and the opening handshake.
+//! The WebSocket transport: RFC 6455 frames, the opening handshake, and the HTTP fallback's conversion of frames.
 
 use hubbub::edge::Origins;
+use hubbub::edge::fallback::events::{lines_to_frames, take_events};
 use hubbub::edge::handshake::Handshake;
 use hubbub::edge::heartbeat::Tick;
 use hubbub::edge::parser::{Item, Parser, ParserLimits};
@@ -11,6 +12,7 @@ use super::{Target, assert_readable};
 
 pub const FRAMES: Target = Target { name: "frames", format: InputFormat::Bytes, seeds: frame_seeds, feed: frames };
 pub const HANDSHAKE: Target = Target { name: "handshake", format: InputFormat::Text(WORDS), seeds: handshake_seeds, feed: handshake };
+pub const FALLBACK: Target = Target { name: "fallback", format: InputFormat::Bytes, seeds: fallback_seeds, feed: fallback };
 
 const LIMITS: ParserLimits = ParserLimits { message_bytes_max: 4096, fragments_max: 8 };
 
@@ -109,6 +111,34 @@ fn frames(input: &[u8]) {
             Parsed::Pong => {}
             Parsed::Violation(code) => assert!([1002, 1007, 1008, 1009].contains(&code)),
         }
+    }
+}
+
+fn fallback_seeds() -> Vec<Vec<u8>> {
+    let long = [&b"\x81\x7e\x00\x80"[..], &[b'x'; 128]].concat();
+    vec![b"{}\n\n{\"ping\":{}}\r\n".to_vec(), b"\x81\x04{\n\r}\x81\x03\xef\xbb\xbf\x88\x05\x03\xe8a\nb\x88\x00".to_vec(), long]
+}
+
+/// As a client's body, each line becomes one message. As a worker's output, no payload can forge an event, however the input is split.
+fn fallback(input: &[u8]) {
+    let lines = input.split_inclusive(|byte| *byte == b'\n').map(|line| line.strip_suffix(b"\n").unwrap_or(line));
+    let valid = lines.take_while(|line| line.len() <= LIMITS.message_bytes_max && std::str::from_utf8(line).is_ok());
+    let expected: Vec<Parsed> = valid.map(|line| Parsed::Message(true, line.to_vec())).collect();
+    let mut parsed = parse([&lines_to_frames(input)[..]].into_iter());
+    parsed.retain(|item| !matches!(item, Parsed::Violation(1007 | 1009)));
+    assert_eq!(parsed, expected);
+
+    let events = take_events(&mut input.to_vec());
+    let mut buffer = Vec::new();
+    let mut in_pieces = String::new();
+    for piece in input.chunks(3) {
+        buffer.extend_from_slice(piece);
+        in_pieces += &take_events(&mut buffer);
+    }
+    assert_eq!(in_pieces, events);
+    for event in events.split_terminator("\n\n") {
+        let data = event.strip_prefix("event: close\n").unwrap_or(event);
+        assert!(data.starts_with("data: ") && !data.contains(['\n', '\r', '\u{feff}']), "{event:?}");
     }
 }
 

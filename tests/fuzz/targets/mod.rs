@@ -53,6 +53,7 @@ pub const ALL: &[Target] = &[
     location::LOCATION,
     edge::FRAMES,
     edge::HANDSHAKE,
+    edge::FALLBACK,
     http::HTTP_REQUEST,
     auth::TOKEN,
     folder::PATH,

@@ -6,27 +6,27 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::ConnectInfo;
 use hubbub_telemetry::logs::RequestId;
 use hyper::body::Incoming;
-use hyper::header::{CONNECTION, HeaderValue, ORIGIN};
+use hyper::header::{CONNECTION, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
-use hyper::upgrade::{OnUpgrade, Upgraded};
+use hyper::upgrade::Upgraded;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use schema::ErrorCode;
-use schema::wire::Format;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
+use tokio::sync::Notify;
 
+use super::admission::Admission;
+use super::http_connection::{HttpConnection, Upgrade};
 use super::{Listener, Secure};
-use crate::Peer;
 use crate::addresses::{AddressPermit, SocketKind};
 use crate::certificates::Certificates;
 use crate::handshake::{Handshake, Refused};
@@ -34,7 +34,7 @@ use crate::keep_alive::{self, Watched};
 use crate::refuse::problem;
 use crate::tls::Session;
 use crate::tls_stream::TlsStream;
-use crate::workers::{IoWorkers, NewConnection};
+use crate::workers::NewConnection;
 
 /// The WebSocket endpoint.
 const SOCKET_PATH: &str = "/v1/ws";
@@ -43,27 +43,6 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(620);
 /// After `close`, a connection has this long for a last request, whose response announces the close.
 const CLOSE_GRACE: Duration = Duration::from_millis(250);
-
-struct HttpConnection {
-    peer: SocketAddr,
-    secure: bool,
-    /// Counts as `Unknown` until the first complete request, then as `Http`.
-    address_permit: Mutex<(SocketKind, Option<AddressPermit>)>,
-    is_proxy: bool,
-    upgrade: Mutex<Option<Upgrade>>,
-}
-
-/// An accepted WebSocket request whose response may not be written yet.
-struct Upgrade {
-    socket: OnUpgrade,
-    address: IpAddr,
-    format: Format,
-    level: u8,
-    recent: Option<u32>,
-    permits: [AddressPermit; 2],
-    request: RequestId,
-    counted: Arc<()>,
-}
 
 impl Listener {
     pub(super) async fn serve_connection(self: Arc<Self>, socket: TcpStream, peer: SocketAddr, address_permit: Option<AddressPermit>) {
@@ -127,6 +106,7 @@ impl Listener {
             address_permit: Mutex::new((SocketKind::Unknown, address_permit)),
             is_proxy,
             upgrade: Mutex::default(),
+            aborted: Notify::new(),
         });
         let this = self.clone();
         let shared = connection.clone();
@@ -136,6 +116,7 @@ impl Listener {
             // hyper answers a malformed request and closes its connection, so errors need no handling.
             tokio::select! {
                 _ = &mut served => {}
+                () = connection.aborted.notified() => {}
                 () = self.until_closed() => {
                     served.as_mut().graceful_shutdown();
                     drop(served.await);
@@ -172,7 +153,11 @@ impl Listener {
         }
         request.extensions_mut().insert(ConnectInfo(connection.peer));
         request.extensions_mut().insert(Secure(connection.secure));
-        let mut response = self.router.call(request).await?;
+        let mut response = match self.fallback_for(&request) {
+            // Boxed, because hyper allocates this future for every connection.
+            Some(fallback) => Box::pin(self.handle_fallback(fallback, request, &connection)).await,
+            None => self.router.call(request).await?,
+        };
         // A proxy's idle connections must not use up the reserve, and it is told instead of being timed out.
         if self.is_draining() || (connection.is_proxy && self.is_crowded()) {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
@@ -196,45 +181,22 @@ impl Listener {
                 return refusal_response(refused, id);
             }
         };
-        if self.is_draining() {
-            self.metrics.refused_draining.increment(1);
-            let is_unfit = self.is_unfit.load(Ordering::Relaxed);
-            return problem(ErrorCode::Draining, is_unfit.then_some("node cannot serve at present; connect to another"), id);
-        }
-        if !self.accepts_sockets.load(Ordering::Relaxed) {
-            self.metrics.refused_memory.increment(1);
-            return problem(ErrorCode::Busy, Some("node is low on memory; reconnect after the delay"), id);
-        }
-        let counted = self.upgrades.clone();
-        if self.workers.connections() + Arc::strong_count(&counted) - 1 > self.budget().sockets_max {
-            self.metrics.refused_full.increment(1);
-            return problem(ErrorCode::Busy, Some("node is full; reconnect after the delay"), id);
-        }
-        // A browser cannot read this response, so its `hello` is refused instead.
-        if !parts.headers.contains_key(ORIGIN) && self.capacity.get().is_some_and(|capacity| (capacity.is_hello_queue_full)()) {
-            self.metrics.refused_hellos.increment(1);
-            return problem(ErrorCode::Busy, Some("too many clients are connecting; reconnect after the delay"), id);
-        }
-        let direct = Peer { address: connection.peer.ip(), tls: connection.secure };
-        let address = direct.resolve_proxies(&parts.headers, &self.proxies).address;
-        let addresses = self.workers.addresses();
-        let (Some(websocket), Some(unknown)) =
-            (addresses.try_acquire(address, SocketKind::WebSocket), addresses.try_acquire(address, SocketKind::Unknown))
-        else {
-            return self.reject_too_many(id);
+        let admission = match self.admit_client(connection.direct_peer(), &parts.headers) {
+            Ok(admission) => admission,
+            Err((code, detail)) => return problem(code, detail, id),
         };
         let mut response = Response::new(Body::empty());
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
         response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
         let Handshake { format, level, recent, .. } = handshake;
-        let upgrade = Upgrade { socket, address, format, level, recent, permits: [websocket, unknown], request: id.clone(), counted };
+        let upgrade = Upgrade { socket, admission, format, level, recent, request: id.clone() };
         *connection.upgrade.lock() = Some(upgrade);
         response
     }
 
     /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
     async fn hand_to_worker(&self, upgrade: Upgrade) {
-        let Upgrade { socket, address, format, level, recent, permits, request, counted } = upgrade;
+        let Upgrade { socket, admission: Admission { address, permits, counted }, format, level, recent, request } = upgrade;
         let Ok(upgraded) = socket.await else { return };
         let Some((socket, tls, buffered)) = into_raw_parts(upgraded) else { return };
         let Ok(socket) = socket.into_std() else { return };
@@ -267,20 +229,6 @@ fn refusal_response(refused: Refused, id: &RequestId) -> Response<Body> {
         headers.insert("sec-websocket-version", "13".parse().expect("a header value"));
     }
     response
-}
-
-impl HttpConnection {
-    /// On the first complete request, exchanges the `Unknown` permit for an `Http` one. Returns false if the address is at its limit.
-    fn acquire_http_permit(&self, workers: &IoWorkers) -> bool {
-        if self.is_proxy {
-            return true;
-        }
-        let mut address_permit = self.address_permit.lock();
-        if address_permit.0 == SocketKind::Unknown {
-            *address_permit = (SocketKind::Http, workers.addresses().try_acquire(self.peer.ip(), SocketKind::Http));
-        }
-        address_permit.1.is_some()
-    }
 }
 
 #[cfg(test)]

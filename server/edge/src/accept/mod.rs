@@ -4,7 +4,10 @@
 //! One task waits for connections, so a single connection wakes a single thread. While a backlog lasts, one task per runtime thread accepts
 //! from the same socket. With a socket each (`SO_REUSEPORT`), another process could bind the port too.
 
+mod admission;
 mod connection;
+mod http_connection;
+mod streams;
 mod turns;
 
 use std::net::{IpAddr, SocketAddr};
@@ -28,6 +31,7 @@ use self::turns::HandshakeTurns;
 use super::addresses::{AddressPermit, SocketKind};
 use super::budget::ConnectionBudget;
 use super::certificates::Certificates;
+use super::fallback::Fallback;
 use super::metrics::ListenerMetrics;
 use super::origin::Origins;
 use super::rate::Rate;
@@ -58,6 +62,7 @@ pub struct Listener {
     closed: watch::Sender<bool>,
     accepts_sockets: AtomicBool,
     capacity: OnceLock<Capacity>,
+    fallback: OnceLock<Arc<Fallback>>,
     /// Each accepted upgrade holds a clone until an I/O worker counts its socket.
     upgrades: Arc<()>,
     metrics: ListenerMetrics,
@@ -93,6 +98,7 @@ impl Listener {
             closed: watch::Sender::new(false),
             accepts_sockets: AtomicBool::new(true),
             capacity: OnceLock::new(),
+            fallback: OnceLock::new(),
             upgrades: Arc::default(),
             metrics: ListenerMetrics::new(),
         })
@@ -110,19 +116,37 @@ impl Listener {
         let _ = self.capacity.set(Capacity { budget, is_hello_queue_full: Box::new(is_hello_queue_full) });
     }
 
+    /// Turns the HTTP fallback on. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn set_fallback(&self, fallback: Arc<Fallback>) {
+        let _ = self.fallback.set(fallback);
+    }
+
     /// The share of the connection budget that is in use.
     #[doc(hidden)]
     pub fn budget_used(&self) -> f64 {
         let budget = self.budget();
-        let sockets = self.workers.connections();
         let share = |used: usize, max: usize| used as f64 / max.max(1) as f64;
-        share(sockets, budget.sockets_max).max(share(sockets + self.http_connections(), budget.connections_max))
+        share(self.socket_files(), budget.sockets_max).max(share(self.client_files(), budget.connections_max))
     }
 
     /// The open connections that are not WebSockets.
     #[doc(hidden)]
     pub fn http_connections(&self) -> usize {
         self.workers.limits().http_connections_max - self.http_permits.available_permits()
+    }
+
+    /// The files that WebSockets and fallback streams use. A stream has a socket pair and an HTTP connection.
+    fn socket_files(&self) -> usize {
+        self.workers.connections() + 2 * self.stream_count()
+    }
+
+    fn client_files(&self) -> usize {
+        self.workers.connections() + self.stream_count() + self.http_connections()
+    }
+
+    fn stream_count(&self) -> usize {
+        self.fallback.get().map_or(0, |fallback| fallback.stream_count())
     }
 
     fn budget(&self) -> ConnectionBudget {
@@ -242,7 +266,7 @@ impl Listener {
         }
         // Taken before the budget is checked, so that concurrent acceptors count each other's connections.
         let permit = self.http_permits.clone().try_acquire_owned();
-        let others = self.workers.connections() + self.http_connections() - usize::from(permit.is_ok());
+        let others = self.client_files() - usize::from(permit.is_ok());
         if others >= self.budget().connections_max {
             return Err(&self.metrics.refused_full);
         }

@@ -1,0 +1,39 @@
+//! Carries requests of the HTTP fallback between nodes. The streams themselves belong to the edge.
+
+use cluster::NodeId;
+use futures_util::future::BoxFuture;
+use schema::level::Capability;
+use schema::peer::{ExtraRequest, ExtraResponse, FallbackRequest, FallbackResponse};
+
+use super::Node;
+
+impl Node {
+    /// Whether every node of the cluster can forward and serve these requests.
+    #[doc(hidden)]
+    pub fn supports_fallback(&self) -> bool {
+        self.services.ring.supports(Capability::OwnedReceipts)
+    }
+
+    /// Sets the handler of the requests that other nodes forward. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn on_fallback_request(
+        &self,
+        handle: impl Fn(String, FallbackRequest) -> BoxFuture<'static, FallbackResponse> + Send + Sync + 'static,
+    ) {
+        let _ = self.services.inbound.on_fallback.set(Box::new(handle));
+    }
+
+    /// Returns `None` if `node` does not answer. The request may then have been applied.
+    #[doc(hidden)]
+    pub async fn forward_fallback_request(&self, node: u64, stream: String, request: FallbackRequest) -> Option<FallbackResponse> {
+        let peers = &self.services.peers;
+        let is_waiting = matches!(request, FallbackRequest::Wait { .. });
+        let request = ExtraRequest::Fallback { stream, request };
+        let response =
+            if is_waiting { peers.rpc_waiting(NodeId(node), &request).await } else { peers.rpc_extra(NodeId(node), &request).await };
+        match response? {
+            ExtraResponse::Fallback { response } => Some(response),
+            _ => None,
+        }
+    }
+}
