@@ -1,6 +1,6 @@
 //! The HTTP fallback behaves like a WebSocket, whether it streams or polls.
 
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use actors::worker_queue::{Drain, WorkerCommand};
 use futures_util::future::BoxFuture;
@@ -14,7 +14,7 @@ use serde_json::json;
 use super::slow::without_slow_timeout;
 use crate::support::edge::{TestEdge, message, room, user};
 use crate::support::fallback_client::{Stream, request};
-use crate::support::ws_client::UPGRADE;
+use crate::support::ws_client::{TIMEOUT, UPGRADE};
 
 const HELLO: &str = r#"{"hello":{"token":"token","device":"01928374-0000-7000-8000-000000000001","resume":[]}}"#;
 /// Whether the stream polls.
@@ -33,6 +33,27 @@ impl Peers for SingleNode {
     }
     fn forward(&self, node: u64, _: String, _: FallbackRequest) -> BoxFuture<'static, Option<FallbackResponse>> {
         panic!("forwarded to node {node}")
+    }
+}
+
+/// Node 2, whose peer has nothing to send. It reports each poll that starts to wait.
+struct Forwarder {
+    waiting: mpsc::Sender<()>,
+}
+
+impl Peers for Forwarder {
+    fn local_node(&self) -> u64 {
+        2
+    }
+    fn is_supported(&self) -> bool {
+        true
+    }
+    fn forward(&self, _: u64, _: String, request: FallbackRequest) -> BoxFuture<'static, Option<FallbackResponse>> {
+        if matches!(request, FallbackRequest::Wait { .. }) {
+            self.waiting.send(()).unwrap();
+            return Box::pin(std::future::pending::<Option<FallbackResponse>>());
+        }
+        Box::pin(async { Some(FallbackResponse::Piece { text: String::new() }) })
     }
 }
 
@@ -242,4 +263,18 @@ fn a_drain_refuses_new_streams_and_tells_open_ones_to_reconnect() {
         assert!(stream.next_event().get("reconnect").is_some());
         assert_eq!(stream.next_event()["close"]["code"], CloseCode::Drain.number());
     }
+}
+
+#[test]
+fn a_stopping_node_answers_the_polls_that_it_has_forwarded() {
+    let (holder, _) = start(Limits::default());
+    let mut stream = Stream::open(holder.address, true);
+    let (waiting, waits) = mpsc::channel();
+    let edge = TestEdge::new();
+    edge.listener.set_fallback(Fallback::new(Forwarder { waiting }, &[7; 32], &Limits::default()));
+    stream.address = edge.address;
+    let poll = std::thread::spawn(move || stream.request("GET", 0, "").status);
+    waits.recv_timeout(TIMEOUT).unwrap();
+    edge.listener.close();
+    assert_eq!(poll.join().unwrap(), 200);
 }

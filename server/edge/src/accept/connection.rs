@@ -131,7 +131,7 @@ impl Listener {
         }
     }
 
-    async fn until_closed(&self) {
+    pub(super) async fn until_closed(&self) {
         drop(self.closed.subscribe().wait_for(|closed| *closed).await);
         tokio::time::sleep(CLOSE_GRACE).await;
     }

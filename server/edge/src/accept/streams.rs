@@ -162,7 +162,12 @@ impl Listener {
             }
             Method::GET => {
                 let seq = seq?;
-                match fallback.request(node, id, FallbackRequest::Wait { seq }).await {
+                let waited = tokio::select! {
+                    waited = fallback.request(node, id, FallbackRequest::Wait { seq }) => waited,
+                    // A stopping node waits for its requests, and the drain does not end the polls of other nodes' streams.
+                    () = self.until_closed() => Some(FallbackResponse::Done {}),
+                };
+                match waited {
                     Some(FallbackResponse::Done {}) => fallback.request(node, id, FallbackRequest::Poll { seq }).await,
                     refused => refused,
                 }

@@ -10,7 +10,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::UnixStream;
 use tokio::net::unix::{ReadHalf, WriteHalf};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::events::{KEEP_ALIVE, lines_to_frames, take_events};
 
@@ -113,8 +113,10 @@ impl Stream {
                     state.waits += 1;
                     state.waits
                 });
-                let _ =
-                    timeout(SILENCE_MAX, self.until(|state| state.is_readable() || state.next_poll != seq || state.waits != wait)).await;
+                // Counted from the last piece, so that a poll that is repeated after a failure still ends before `UNREAD_MAX`.
+                let deadline = self.state.borrow().read_at + SILENCE_MAX;
+                let is_over = self.until(|state| state.is_readable() || state.next_poll != seq || state.waits != wait);
+                let _ = timeout_at(deadline, is_over).await;
                 FallbackResponse::Done {}
             }
             FallbackRequest::Poll { seq } => self.update(|state| state.poll(seq)),
@@ -187,7 +189,16 @@ impl Stream {
             if lines.is_empty() {
                 break;
             }
-            drop(writer.write_all(&lines_to_frames(&lines)).await);
+            // In pieces, because the frames of short lines are up to six times their size.
+            let mut rest = lines.as_slice();
+            while !rest.is_empty() {
+                let newline = rest.iter().skip(PIECE_BYTES).position(|byte| *byte == b'\n');
+                let (piece, after) = rest.split_at(newline.map_or(rest.len(), |at| PIECE_BYTES + at + 1));
+                if writer.write_all(&lines_to_frames(piece)).await.is_err() {
+                    break;
+                }
+                rest = after;
+            }
         }
         drop(writer.shutdown().await);
         std::future::pending().await
@@ -216,7 +227,34 @@ impl Stream {
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::AsyncReadExt;
+
     use super::*;
+
+    #[tokio::test]
+    async fn the_worker_gets_each_line_of_a_large_body_before_the_end() {
+        let (mut socket, mut worker) = UnixStream::pair().unwrap();
+        let stream = Stream::new(false);
+        let lines: Vec<u8> = (0..50_000).flat_map(|number| format!("{number}\n").into_bytes()).collect();
+        assert_eq!(stream.handle(FallbackRequest::Send { seq: 0, lines: lines.clone().into() }).await, FallbackResponse::Done {});
+        stream.close();
+        let (_, writer) = socket.split();
+        let mut frames = Vec::new();
+        tokio::select! {
+            () = stream.write_input(writer) => unreachable!("it never returns"),
+            read = worker.read_to_end(&mut frames) => assert!(read.is_ok()),
+        }
+        assert!(frames == lines_to_frames(&lines));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_poll_that_is_repeated_late_ends_before_the_stream_counts_as_unread() {
+        let stream = Stream::new(true);
+        let started = Instant::now();
+        assert!(timeout(SILENCE_MAX * 3 / 4, stream.handle(FallbackRequest::Wait { seq: 0 })).await.is_err());
+        assert_eq!(stream.handle(FallbackRequest::Wait { seq: 0 }).await, FallbackResponse::Done {});
+        assert!(started.elapsed() < UNREAD_MAX);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn an_idle_stream_lasts_only_while_its_client_reads() {
