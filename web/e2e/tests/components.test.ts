@@ -283,6 +283,7 @@ test('a message is read, and pushes are held back, only while the conversation i
 async function withOutages({ tab }: Widget): Promise<(isDown: boolean) => Promise<unknown>> {
   const sockets: { close(): Promise<void> }[] = [];
   let isCut = false;
+  await tab.refuseHttpFallback();
   await tab.page.routeWebSocket(/./, (socket) => (isCut ? socket.close() : void sockets.push(socket, socket.connectToServer())));
   await tab.page.reload();
   await tab.composer.waitFor();
