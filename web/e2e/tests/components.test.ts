@@ -30,6 +30,24 @@ test('messages with only custom data have no bubble and no preview', async () =>
   expect(await chat.rows.count()).toBe(2);
 });
 
+test('a conversation and a live chat work while WebSockets are blocked, and only then load the fallback', async () => {
+  const { room, post, chat } = await ticket('blocked');
+  await backend.server.setAccess(room, { viewers: 'anyone' });
+  await post('Over a WebSocket');
+  const chats = [chat, await open(`room="${room}"`)];
+  for (const each of chats) {
+    const { page } = each.tab;
+    const hasLoaded = () => page.evaluate(() => performance.getEntriesByType('resource').some(({ name }) => name.includes('fallback')));
+    await eventually(() => each.texts()).toEqual(['Over a WebSocket']);
+    expect(await hasLoaded()).toBe(false);
+    await page.routeWebSocket(/./, (socket) => socket.close());
+    await Promise.all([page.waitForResponse(/\/v1\/stream\?/), page.reload()]);
+    expect(await hasLoaded()).toBe(true);
+  }
+  await chat.post('Over HTTP');
+  for (const each of chats) await eventually(() => each.texts()).toEqual(['Over a WebSocket', 'Over HTTP']);
+});
+
 test('a member reads Markdown, reacts, reports, edits and deletes', async () => {
   const { room, ada, post, chat } = await ticket('actions');
   await post(`Hello <@${ada}>, see **[the guide](https://example.org)** and ||this|| <img src=x> [x](javascript:alert(1))`);
