@@ -22,7 +22,7 @@ export default defineConfig({
     target: 'es2023', assetsInlineLimit: 0, sourcemap: false, reportCompressedSize: false,
     // The service worker caches the lazy chunks, so a table of their dependencies would only enlarge the first load.
     modulePreload: false,
-    rolldownOptions: { output: {
+    rolldownOptions: { optimization: { inlineConst: { mode: 'all', pass: 2 } }, output: {
       // One file compresses better than the small ones that lazy chunks would split off the first load.
       codeSplitting: { groups: [{ name: 'index', tags: ['$initial'], priority: 1 }, { name: 'signed-in', test: isSignedInModule }] },
       chunkFileNames: ({ facadeModuleId }) => `assets/${/\/src\/words\/\w+\.ts$/.test(facadeModuleId ?? '') ? 'words-' : ''}[name]-[hash].js`,

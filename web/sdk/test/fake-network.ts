@@ -25,7 +25,8 @@ const record = (event: string, data: object): string => `event: ${event}\ndata: 
 const hang = (): Promise<never> => new Promise(() => undefined);
 
 export class FakeNetwork {
-  webSockets: 'allowed' | 'slow' | 'refused' | 'ignored' = 'refused';
+  /** `silent`: the upgrade succeeds, but no frame passes. */
+  webSockets: 'allowed' | 'slow' | 'refused' | 'ignored' | 'silent' = 'refused';
   isDown = false;
   isBuffering = false;
   openStatus = 200;
@@ -48,6 +49,7 @@ export class FakeNetwork {
   readonly open = (): WebSocket => {
     this.dials++;
     if (this.webSockets === 'allowed') return this.server.open();
+    if (this.webSockets === 'silent') return Object.assign(this.server.open(), { send() {} });
     if (this.webSockets === 'slow') {
       const socket = this.server.open() as unknown as FakeSocket;
       socket.readyState = 0;

@@ -162,6 +162,7 @@ export class FakeServer {
     else if (name === 'post') this.onPost(socket, request);
     else if (name === 'draft') this.onDraft(socket, request);
     else if (request.service === 'draft') this.onConditionalDraft(socket, request);
+    else if (name === 'subscribe' && !room) socket.push({ error: { id, code: 'bad_request', message: 'no room' } });
     else if (name === 'subscribe') this.onSubscribe(socket, request);
     else if (name === 'rpc')
       socket.push({ rpc: { id, data: JSON.stringify({ token: `resume-${this.all('rpc').length}`, expires_in_s: 540 }) } });

@@ -42,6 +42,7 @@ describe('choosing the transport', () => {
   test.each<[string, Partial<FakeNetwork>, number, string[]]>([
     ['refuses WebSockets', {}, 2_000, ['stream']],
     ['leaves upgrades unanswered', { webSockets: 'ignored' }, 27_000, ['stream']],
+    ['accepts upgrades but drops all frames', { webSockets: 'silent' }, 62_000, ['stream']],
     ['also buffers responses', { isBuffering: true }, 4_000, ['stream', 'poll']],
   ])('behind a proxy that %s, a client sends, receives and resumes without an error', async (_, faults, ms, modes) => {
     Object.assign(network, faults);
@@ -112,6 +113,15 @@ describe('choosing the transport', () => {
     expect([states, errors, seqs, network.streams.size]).toEqual([['moving', 'open'], [], range(2, 31), 0]);
   });
 
+  test('a client does not return to a WebSocket that opens but carries no frames', async () => {
+    const { states } = start();
+    await pass(2_000);
+    states.length = 0;
+    network.webSockets = 'silent';
+    await pass(60_000);
+    expect([states, network.modes]).toEqual([[], ['stream']]);
+  });
+
   test('a client probes less and less often, and a stopped one leaves nothing running', async () => {
     const { client } = start();
     await pass(2_000);
@@ -137,6 +147,25 @@ describe('choosing the transport', () => {
     network.webSockets = 'slow';
     await pass(20_000);
     expect(client.connection.state).toBe('open');
+  });
+
+  test('a proxy that lets a stream open but refuses its POSTs causes an error', async () => {
+    network.faults.POST = Array<number>(100).fill(403);
+    const { errors } = start();
+    await pass(10_000);
+    expect(errors[0]).toMatchObject({ reason: 'websocket_blocked', message: expect.stringContaining('fallback fails too') });
+  });
+
+  test('a failed download of its code causes an error, and is repeated', async () => {
+    const path = '../src/socket/fallback';
+    onTestFinished(() => void vi.doUnmock(path));
+    vi.doMock(path, () => Promise.reject(new TypeError('no network')));
+    const { client, errors } = start();
+    await pass(2_000);
+    expect(errors[0]).toMatchObject({ reason: 'websocket_blocked', temporary: true, message: expect.stringContaining('cannot load') });
+    vi.doUnmock(path);
+    await pass(30_000);
+    expect([client.connection.state, network.modes]).toEqual(['open', ['stream']]);
   });
 
   test("a refusal's Retry-After is obeyed", async () => {

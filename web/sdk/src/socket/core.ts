@@ -44,7 +44,7 @@ export interface Protocol {
   onRefused(code: number): void;
   onSignedOut(): void;
   onState(state: ConnectionState): void;
-  onError: (error: Error) => void;
+  onError(error: Error): void;
   /** The protocol level to request on a new socket, if it is not the latest. */
   level?(): number;
 }
@@ -86,7 +86,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   const requests = requestQueue(send);
   /** The end of the delay that each address has asked for. */
   const notBefore = new Map<Address, number>();
-  /** Addresses that answered over HTTP after a socket had failed to open. */
+  /** Addresses that answered over HTTP after a socket had ended without a frame. */
   const reachable = new Set<Address>();
   let state: ConnectionState = 'idle';
   let socket: (WebSocket & { retryAfterMs?: number }) | undefined;
@@ -162,10 +162,12 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     }
 
     let hasOpened = false;
+    let hasFrames = false;
     const onEnd = (code: number): void => {
       if (!isCurrent()) return;
       avoid(socket!.retryAfterMs);
-      if (!hasOpened && !socket!.retryAfterMs) detectBlocking(address);
+      // Some proxies accept the upgrade and then drop every frame.
+      if (!hasFrames && !socket!.retryAfterMs) detectBlocking(address);
       if (isCurrent()) onClose(code);
     };
     const timeoutMs =
@@ -182,7 +184,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       setTimer(onTimeout, readyMs);
       send(first);
     };
-    socket.onmessage = ({ data }) => isCurrent() && onFrame(decodeFrame(String(data)));
+    socket.onmessage = ({ data }) => {
+      hasFrames = true;
+      if (isCurrent()) onFrame(decodeFrame(String(data)));
+    };
     socket.onclose = ({ code }) => onEnd(code);
     // A socket that the page's CSP forbids may get no `close` event.
     socket.onerror = () => hasOpened || onEnd(0);
@@ -201,10 +206,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   /** Browsers hide why a socket failed. A failure both before and after an HTTP response is not an outage. */
   function detectBlocking(failed: Address): void {
     if (reachable.delete(failed)) {
-      import('./fallback').then(({ createFallback }) => {
-        const message = (fallback ??= createFallback(options, openWebSocket, connect)).onBlocked(failed.base);
-        if (message) protocol.onError(new RequestError('offline', message, undefined, 'websocket_blocked'));
-      }, protocol.onError);
+      void import('./fallback')
+        .then((module) => (fallback ??= module.createFallback(options, openWebSocket, connect)).onBlocked(failed.base))
+        .catch(() => 'no WebSocket works, and the client cannot load the HTTP fallback; check proxies and the CSP')
+        .then((message) => message && protocol.onError(new RequestError('offline', message, undefined, 'websocket_blocked')));
     } else {
       ask(failed.base, '/v1/server', null).then(
         () => state === 'open' || reachable.add(failed),

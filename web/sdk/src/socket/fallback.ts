@@ -24,10 +24,12 @@ interface Socket {
 type Timer = ReturnType<typeof setTimeout> | undefined;
 
 const MOVE_FRAME = '{"reconnect":{"delay_ms":0}}';
+/** Names no room, so a node answers at once with an error, and needs no token. */
+const PROBE_FRAME = '{"subscribe":{"id":1}}';
 const CONNECTING = 0;
 const OPEN = 1;
 const CLOSED = 3;
-/** How long the stream waits for a WebSocket that neither opens nor fails. */
+/** How long the stream waits for a WebSocket that neither answers nor fails. */
 const HEAD_START_MS = 500;
 /** A response whose first record takes longer is taken to be buffered. */
 const BUFFERED_MS = 2_000;
@@ -36,8 +38,8 @@ const PROBE_TIMEOUT_MS = 10_000;
 const PROBE_FIRST_MS = 10_000;
 const PROBE_MS_MAX = 300_000;
 
-/** Opens a WebSocket only to see whether that works. Returns a function that cancels the probe. */
-function probeWebSocket(open: () => WebSocket, onResult: (hasOpened: boolean) => void): () => void {
+/** Opens a WebSocket only to see whether frames pass in both directions. Returns a function that cancels the probe. */
+function probeWebSocket(open: () => WebSocket, onResult: (isWorking: boolean) => void): () => void {
   let socket: WebSocket | undefined;
   let isDone = false;
   let timer = setTimeout(() => finish(false), PROBE_TIMEOUT_MS);
@@ -48,15 +50,16 @@ function probeWebSocket(open: () => WebSocket, onResult: (hasOpened: boolean) =>
     if (socket && socket.readyState <= OPEN) socket.close(1000);
   }
 
-  function finish(hasOpened: boolean): void {
+  function finish(isWorking: boolean): void {
     if (isDone) return;
     cancel();
-    onResult(hasOpened);
+    onResult(isWorking);
   }
 
   try {
     socket = open();
-    socket.onopen = () => finish(true);
+    socket.onopen = () => isDone || socket!.send(PROBE_FRAME);
+    socket.onmessage = () => finish(true);
     socket.onclose = socket.onerror = () => finish(false);
   } catch {
     clearTimeout(timer);
@@ -72,7 +75,7 @@ export function createFallback(
   reconnect: () => unknown,
 ): Fallback {
   let isActive = false;
-  /** Whether an attempt has begun since the last stream or WebSocket opened. */
+  /** Whether an attempt has begun since a stream or WebSocket last carried a frame. */
   let hasTried = false;
   let isBuffered = false;
 
@@ -118,12 +121,12 @@ export function createFallback(
           clearTimeout(streamTimer);
           // Not earlier, because a dead node is silent too.
           isBuffered = isPolling;
-          hasTried = false;
           socket.readyState = OPEN;
           socket.onopen?.();
         },
         onFrame(data) {
           hasFrames = true;
+          hasTried = false;
           socket.onmessage?.({ data });
         },
         onClose(code, retryAfterMs) {
@@ -139,9 +142,9 @@ export function createFallback(
     function probe(nextDelayMs: number): void {
       cancelProbe = probeWebSocket(
         () => openWebSocket(url),
-        (hasOpened) => {
+        (isWorking) => {
           cancelProbe = undefined;
-          if (hasOpened) return leave();
+          if (isWorking) return leave();
           if (hasStreamFailed) return end(CLOSE_ABNORMAL);
           probeTimer = setTimeout(() => probe(Math.min(2 * nextDelayMs, PROBE_MS_MAX)), nextDelayMs);
           if (!stream) startStream();
@@ -160,7 +163,7 @@ export function createFallback(
       isActive = options.httpFallback !== false;
       if (isActive && !hasTried) return undefined;
       const also = isActive ? ', and the HTTP fallback fails too' : '';
-      return `${base} answers HTTP but no WebSocket opens${also}; check proxies, firewalls and the page's CSP`;
+      return `${base} answers HTTP but no WebSocket works${also}; check proxies, firewalls and the page's CSP`;
     },
   };
 }
