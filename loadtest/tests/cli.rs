@@ -152,6 +152,24 @@ fn report_regenerates_html_from_json() {
 }
 
 #[test]
+fn report_draws_a_chart_only_from_estimated_limits() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("run.json");
+    let chart = folder.path().join("chart.svg");
+    let draw = || code_and_stderr(&["report", path_str(&file), "--svg", path_str(&chart)]);
+    write_report(&file, 10_000);
+    let (code, stderr) = draw();
+    assert!(code == Some(1) && stderr.contains("run.json: a chart needs") && !chart.exists(), "{stderr}");
+
+    let estimate =
+        |nodes| Figure { name: format!("estimated limit, {nodes} nodes"), value: 9.0, unit: "users".into(), ..Figure::default() };
+    let report = RunReport { format: FORMAT, figures: vec![estimate(2), estimate(4)], ..RunReport::default() };
+    std::fs::write(&file, serde_json::to_vec(&report).unwrap()).unwrap();
+    assert_eq!(draw(), (Some(0), String::new()));
+    assert!(std::fs::read_to_string(&chart).unwrap().starts_with("<svg xmlns="));
+}
+
+#[test]
 fn report_and_compare_read_the_report_of_each_release() {
     let releases = std::fs::read_dir("../tests/release").unwrap();
     let recordings: Vec<_> = releases.filter_map(|entry| File::open(entry.unwrap().path().join("load-report.json.gz")).ok()).collect();

@@ -75,7 +75,7 @@ enum Mode {
     Jitter(run::ScenarioOptions),
     /// Remove the accounts and rooms that a killed or aborted run left on a server
     Cleanup(cleanup::Options),
-    /// Regenerate the HTML report from a JSON report
+    /// Regenerate the HTML report from a JSON report, or draw the chart of a `scale-out` report
     Report(report::Options),
     /// Compare two reports, or two sets of reports, for significant changes
     Compare(compare::Options),

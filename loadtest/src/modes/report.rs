@@ -1,4 +1,4 @@
-//! `hubbub-bench report`: regenerates a run's HTML report from its JSON report.
+//! `hubbub-bench report`: regenerates a run's HTML report from its JSON report, or draws the chart of a `scale-out` report.
 
 use std::path::{Path, PathBuf};
 
@@ -15,6 +15,9 @@ pub struct Options {
     /// Output file; by default it is written next to the JSON report
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
+    /// Instead of the HTML report, write a chart of the estimated limits in a `scale-out` report to this SVG file
+    #[arg(long, value_name = "FILE", conflicts_with = "html")]
+    svg: Option<PathBuf>,
 }
 
 /// Reads a JSON report. Errors name the file and the problem.
@@ -25,9 +28,15 @@ pub fn read(path: &Path) -> Result<ReportFile> {
     Ok(report)
 }
 
-/// Returns exit code 0 if the HTML report was written, regardless of the run's own result.
+/// Returns exit code 0 if the file was written, regardless of the run's own result.
 pub fn report(options: &Options) -> Result<u8> {
     let ReportFile { run, diagnosis } = read(&options.run)?;
+    if let Some(file) = &options.svg {
+        let chart = html::scaling::chart(&run.figures).with_context(|| format!("cannot draw {}", options.run.display()))?;
+        output::write(file, chart.as_bytes())?;
+        println!("Chart: {}", file.display());
+        return Ok(judge::GREEN);
+    }
     let file = options.html.clone().unwrap_or_else(|| options.run.with_extension("html"));
     output::print(&screen::screen_with(&run, &diagnosis));
     output::write(&file, html::page_with(&run, &diagnosis).as_bytes())?;

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::modes::user_limit::Trial;
 use crate::report::file::Benchmark;
+use crate::report::html::scaling::ESTIMATED_LIMIT;
 use crate::report::screen::{counted, grouped};
 use crate::report::search::{self, Step};
 use crate::report::table::Table;
@@ -114,7 +115,7 @@ impl Results {
     /// From the first round, which all sizes share.
     fn estimated_limit(&self, nodes: u32) -> Option<Figure> {
         let row = self.rounds.iter().find(|row| row.round == 1 && row.nodes == nodes && row.passed())?;
-        Some(Figure::gain("estimated limit", self.estimate(row).round(), "users").with_detail("from the busiest node in round 1"))
+        Some(Figure::gain(ESTIMATED_LIMIT, self.estimate(row).round(), "users").with_detail("from the busiest node in round 1"))
     }
 
     /// The most users that were held, unless the cluster was far from its limit and never failed.
@@ -173,6 +174,7 @@ impl fmt::Display for Results {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::report::html::scaling;
 
     fn row(round: u32, nodes: u32, users: u32, busiest_node_cores: f64) -> Row {
         let failure = (busiest_node_cores >= 1.0).then(|| "too slow".to_owned());
@@ -195,5 +197,12 @@ mod tests {
         results.rounds.push(row(3, 2, 20_000, 0.6));
         assert_eq!(values(&results)[3..], ["held, 2 nodes 20000", "held, 16 nodes 100000", "held, 16 nodes ÷ 2 5"]);
         assert_eq!(results.sizes_that_held_nothing().count(), 0);
+    }
+
+    #[test]
+    fn the_chart_shows_only_the_estimates_of_clusters_that_held() {
+        let rounds = vec![row(1, 1, 9_000, 0.8), row(1, 4, 16_500, 0.5), row(1, 8, 90_000, 1.0)];
+        let svg = scaling::chart(&Results { node_cores: 1.0, rounds }.figures()).unwrap();
+        assert!(svg.matches("<circle").count() == 2 && svg.contains(">11.3k<") && svg.contains(">33k<"), "{svg}");
     }
 }

@@ -5,6 +5,7 @@ mod chart;
 mod charts;
 mod comparison;
 mod markup;
+pub(crate) mod scaling;
 mod tiles;
 
 use std::time::{Duration, UNIX_EPOCH};
