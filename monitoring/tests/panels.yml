@@ -125,6 +125,7 @@ tests:
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"present\", instance=\"a\", job=\"hubbub\", le=\"0.5\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_ephemerals_dropped_total{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
+      - {"series":"hubbub_edge_fallback_connections{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_frames_total{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_handshakes_total{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_inbox_overflows_total{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
@@ -376,6 +377,7 @@ tests:
       - {"series":"hubbub_edge_delivery_seconds_bucket{instance=\"a\", job=\"hubbub\", le=\"0.5\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_delivery_seconds_count{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_ephemerals_dropped_total{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
+      - {"series":"hubbub_edge_fallback_connections{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_frames_total{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_handshakes_total{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_edge_inbox_overflows_total{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
@@ -723,6 +725,7 @@ tests:
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_bench_running{installation=\"present\"})) and group(sum(hubbub_bench_running{installation=\"\"})) unless group(sum(hubbub_bench_running{installation=\"absent\"}))"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_bench_unanswered{installation=\"present\"})) and group(sum(hubbub_bench_unanswered{installation=\"\"})) unless group(sum(hubbub_bench_unanswered{installation=\"absent\"}))"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_edge_connections{installation=\"present\", instance=~\".*\"})) and group(sum(hubbub_edge_connections{installation=\"\", instance=~\".*\"})) unless group(sum(hubbub_edge_connections{installation=\"absent\", instance=~\".*\"}))"}
+      - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_edge_fallback_connections{installation=\"present\", instance=~\".*\"})) and group(sum(hubbub_edge_fallback_connections{installation=\"\", instance=~\".*\"})) unless group(sum(hubbub_edge_fallback_connections{installation=\"absent\", instance=~\".*\"}))"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_memory_allocated_bytes{installation=\"present\", instance=~\".*\"})) and group(sum(hubbub_memory_allocated_bytes{installation=\"\", instance=~\".*\"})) unless group(sum(hubbub_memory_allocated_bytes{installation=\"absent\", instance=~\".*\"}))"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_memory_budget_bytes{installation=\"present\", instance=~\".*\"}) < 4 * sum(hubbub_memory_used_bytes{installation=\"present\", instance=~\".*\"})) and group(sum(hubbub_memory_budget_bytes{installation=\"\", instance=~\".*\"}) < 4 * sum(hubbub_memory_used_bytes{installation=\"\", instance=~\".*\"})) unless group(sum(hubbub_memory_budget_bytes{installation=\"absent\", instance=~\".*\"}) < 4 * sum(hubbub_memory_used_bytes{installation=\"absent\", instance=~\".*\"}))"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(sum(hubbub_memory_used_bytes{installation=\"present\", instance=~\".*\"})) and group(sum(hubbub_memory_used_bytes{installation=\"\", instance=~\".*\"})) unless group(sum(hubbub_memory_used_bytes{installation=\"absent\", instance=~\".*\"}))"}
