@@ -38,6 +38,19 @@ async function startProxy(directives: string): Promise<Proxy> {
   return proxy;
 }
 
+/** A node closes a stream that sends no `hello`. Only behind a buffering proxy does that `close` arrive together with `open`. */
+async function isBuffering(proxy: Proxy): Promise<boolean> {
+  const tab = await Tab.open(browser, proxy.url);
+  await tab.page.goto(`${proxy.url}/v1/server`);
+  const firstChunk = await tab.page.evaluate(async () => {
+    const { body } = await fetch('/v1/stream');
+    return new TextDecoder().decode((await body!.getReader().read()).value);
+  });
+  await tab.close();
+  expect(firstChunk).toContain('event: open');
+  return firstChunk.includes('event: close');
+}
+
 /** Records the streams that a tab opens, and the nodes that take its POSTs. */
 function watchStreams(tab: Tab): { streams: { node: number; isPolling: boolean }[]; postNodes: Set<number> } {
   const streams: { node: number; isPolling: boolean }[] = [];
@@ -61,6 +74,7 @@ test.for([
   async ([name, directives, isPolling]) => {
     await until(() => expect(group.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)).toHaveLength(3));
     const proxy = await startProxy(directives);
+    expect(await isBuffering(proxy)).toBe(isPolling);
     const api = new Api(group.urls[0]!);
     const people = [await api.person('Ann'), await api.person('Ben')];
     const room = await api.room(people[0]!, 'group', { name }, people.slice(1));
@@ -95,7 +109,9 @@ test.for([
     await group.run(victim);
 
     const onWebSockets = tabs.map(async ({ context, page }) => {
-      const ready = new Promise((resolve) => page.on('websocket', (socket) => socket.on('framereceived', resolve)));
+      const ready = new Promise<void>((resolve) => {
+        page.on('websocket', (socket) => socket.on('framereceived', ({ payload }) => String(payload).startsWith('{"ready"') && resolve()));
+      });
       await context.addCookies([{ name: 'websockets', value: 'allowed', url: proxy.url }]);
       await ready;
     });

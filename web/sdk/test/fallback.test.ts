@@ -158,7 +158,7 @@ describe('choosing the transport', () => {
 
   test('a failed download of its code causes an error, and is repeated', async () => {
     const path = '../src/socket/fallback';
-    onTestFinished(() => void vi.doUnmock(path));
+    onTestFinished(() => vi.doUnmock(path));
     vi.doMock(path, () => Promise.reject(new TypeError('no network')));
     const { client, errors } = start();
     await pass(2_000);
