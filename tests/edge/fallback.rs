@@ -131,6 +131,17 @@ fn an_id_without_its_secret_grants_nothing() {
 }
 
 #[test]
+fn the_authorization_scheme_is_case_insensitive() {
+    let (edge, _) = start(Limits::default());
+    let stream = Stream::open(edge.address, true);
+    let authorization = format!("bearer {}", stream.secret);
+    assert_eq!(
+        request(edge.address, "DELETE", &format!("/v1/stream/{}", stream.id), &[("Authorization", &authorization)], b"").status,
+        204
+    );
+}
+
+#[test]
 fn only_allowed_origins_may_open_or_use_a_stream() {
     let (edge, _) = start(Limits::default());
     let stream = Stream::open(edge.address, true);

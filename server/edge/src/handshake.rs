@@ -6,8 +6,8 @@ use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyper::header::{
-    CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_PROTOCOL,
-    SEC_WEBSOCKET_VERSION, UPGRADE,
+    AUTHORIZATION, CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY,
+    SEC_WEBSOCKET_PROTOCOL, SEC_WEBSOCKET_VERSION, UPGRADE,
 };
 use hyper::http::request::Parts;
 use hyper::{Method, Version};
@@ -87,6 +87,13 @@ pub(crate) fn read_query(query: Option<&str>) -> Option<(u8, Option<u32>)> {
     let level: u8 = parameter(query, "level=").map_or(Some(1), |value| value.parse().ok())?;
     let recent = parameter(query, "recent=").filter(|_| level >= RECENT_LEVEL).and_then(|count| count.parse().ok());
     Some((level, recent))
+}
+
+/// Returns the bearer token (RFC 6750, 2.1). It is never read from the query, where it would end up in logs.
+#[doc(hidden)]
+pub fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
 }
 
 pub(crate) fn parameter<'a>(query: Option<&'a str>, prefix: &str) -> Option<&'a str> {

@@ -19,7 +19,8 @@ pub struct Sweeps {
 }
 
 impl Sweeps {
-    /// An operator who has changed `heartbeat_ms` may have fitted it to a proxy, so only the default is stretched.
+    /// With the default `heartbeat_ms`, an idle connection is pinged after `DEFAULT_IDLE_MS`. A configured interval is used unchanged,
+    /// because it may match a proxy's timeout.
     pub fn new(heartbeat_ms: u32) -> Self {
         let (idle_ms, answer_ms) = match heartbeat_ms {
             DEFAULT_HEARTBEAT_MS => (DEFAULT_IDLE_MS, 2 * DEFAULT_HEARTBEAT_MS - DEFAULT_IDLE_MS),

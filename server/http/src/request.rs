@@ -3,10 +3,10 @@
 use actors::Node;
 use axum::extract::{FromRequestParts, Path, Query};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, header};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hubbub_auth::Identity;
+pub use hubbub_edge::handshake::bearer;
 use hubbub_telemetry::traces::traceparent;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::peer::trace::Parent;
@@ -58,12 +58,6 @@ impl FromRequestParts<Http> for Admin {
         }
         Ok(Self(who.user))
     }
-}
-
-/// Returns the bearer token (RFC 6750, 2.1). It is never read from the query, where it would end up in logs.
-pub fn bearer(headers: &HeaderMap) -> Option<&str> {
-    let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
 }
 
 /// Path parameters. A malformed id is reported as `not_found`.

@@ -10,8 +10,8 @@ use futures_util::{StreamExt, stream};
 use hubbub_telemetry::logs::RequestId;
 use hyper::body::Incoming;
 use hyper::header::{
-    ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, AUTHORIZATION, CACHE_CONTROL, CONNECTION, CONTENT_TYPE, HOST, HeaderValue,
-    ORIGIN, VARY, X_CONTENT_TYPE_OPTIONS,
+    ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, CACHE_CONTROL, CONNECTION, CONTENT_TYPE, HOST, HeaderValue, ORIGIN, VARY,
+    X_CONTENT_TYPE_OPTIONS,
 };
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
@@ -25,7 +25,7 @@ use super::http_connection::HttpConnection;
 use crate::addresses::AddressPermit;
 use crate::fallback::events::open_event;
 use crate::fallback::{Fallback, Opened, Stream};
-use crate::handshake::{parameter, read_query};
+use crate::handshake::{bearer, parameter, read_query};
 use crate::refuse::problem;
 use crate::workers::NewConnection;
 
@@ -148,8 +148,7 @@ impl Listener {
     }
 
     async fn use_stream(&self, fallback: &Fallback, id: &str, request: &Parts, body: Incoming) -> Result<Response<Body>, Refusal> {
-        let secret = request.headers.get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
-        let node = secret.and_then(|secret| fallback.authenticate(id, secret)).ok_or(NO_STREAM)?;
+        let node = bearer(&request.headers).and_then(|secret| fallback.authenticate(id, secret)).ok_or(NO_STREAM)?;
         let seq = request.headers.get("hubbub-seq").and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
         let seq = seq.ok_or((ErrorCode::BadRequest, Some("number this request in the header `Hubbub-Seq`, starting from 0")));
         let response = match request.method {
