@@ -16,12 +16,10 @@ For the load harness, see `hubbub-bench --help`.
 ";
 
 /// The runnable commands at or below `command`.
-fn leaves(command: &Command) -> Vec<&Command> {
-    if command.has_subcommands() {
-        command.get_subcommands().filter(|child| child.get_name() != "help" && !child.is_hide_set()).flat_map(leaves).collect()
-    } else {
-        vec![command]
-    }
+fn runnable(command: &Command) -> Vec<&Command> {
+    let children = command.get_subcommands().filter(|child| child.get_name() != "help" && !child.is_hide_set());
+    let itself = (!command.is_subcommand_required_set()).then_some(command);
+    itself.into_iter().chain(children.flat_map(runnable)).collect()
 }
 
 fn argument(arg: &Arg) -> Setting {
@@ -49,7 +47,8 @@ fn section(command: &Command) -> String {
 fn the_page_is_current() {
     let mut root = hubbub::cli::command();
     root.build();
-    let commands = leaves(&root);
+    let commands = runnable(&root);
+    assert!(commands.iter().any(|command| command.get_name() == "backup"), "a command with an optional subcommand is missing");
     let index = commands.iter().map(|command| {
         let name = command.get_bin_name().unwrap();
         [format!("[`{name}`](#{})", name.replace(' ', "-")), command.get_about().map(ToString::to_string).unwrap_or_default()]
