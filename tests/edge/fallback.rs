@@ -206,6 +206,25 @@ fn bad_and_oversized_frames_close_the_stream_as_they_do_a_socket() {
 }
 
 #[test]
+fn no_frame_follows_the_close_of_a_slow_client() {
+    let (edge, _) = start(without_slow_timeout());
+    let (mut stream, _) = member(&edge, true);
+    // The worker reads these empty frames together, and their error responses overflow the outbox in the middle of one flush.
+    stream.send(&"\n".repeat(5_000));
+    assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { .. }));
+    let mut rest = String::new();
+    for seq in stream.next_poll.. {
+        let mut response = stream.request("GET", seq, "");
+        if response.status != 200 {
+            break;
+        }
+        rest += &response.read();
+    }
+    let last = rest.trim_end().rsplit("\n\n").next().unwrap();
+    assert!(last.starts_with("event: close") && last.contains(&CloseCode::Slow.number().to_string()), "{last}");
+}
+
+#[test]
 fn streams_count_against_the_limits_of_addresses_and_of_the_node() {
     let websocket_status = |edge: &TestEdge| request(edge.address, "GET", "/v1/ws", &UPGRADE, b"").status;
     let (edge, _) = start(Limits { connections_per_address_max: 2, ..Limits::default() });

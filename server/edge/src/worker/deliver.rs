@@ -38,7 +38,11 @@ impl IoWorker {
             }
             for pairs in delivery.pairs.chunk_by(|a, b| a.0 == b.0) {
                 for part in pairs.chunks(SLICES_MAX) {
-                    self.deliver(pairs[0].0, part.iter().map(|(_, batch)| &*delivery.batches[*batch as usize]));
+                    let batches = part.iter().map(|(_, batch)| &*delivery.batches[*batch as usize]);
+                    // An overflow has queued a close frame, which nothing may follow.
+                    if self.deliver(pairs[0].0, batches).is_err() {
+                        break;
+                    }
                 }
             }
             if self.delivery.pairs.is_empty() {
@@ -50,8 +54,8 @@ impl IoWorker {
     }
 
     /// Writes the batches directly to the socket in one call, unless earlier output is still queued.
-    fn deliver<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone) {
-        let Some(entry) = self.slab.get(index) else { return };
+    fn deliver<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone) -> Result<(), Overflow> {
+        let Some(entry) = self.slab.get(index) else { return Ok(()) };
         if entry.outbox.is_some() || batches.clone().any(|batch| matches!(batch.kind, Kind::Pull(_))) {
             return self.queue(index, batches);
         }
@@ -70,19 +74,28 @@ impl IoWorker {
         let written = match transmit(entry, &slices[..filled]) {
             Ok(written) => written,
             Err(error) if is_transient(&error) => 0,
-            Err(_) => return self.drop_socket(index, None),
+            Err(_) => {
+                self.drop_socket(index, None);
+                return Ok(());
+            }
         };
         self.tally.bytes_out += written as u64;
         if written == bytes && is_tls_flushed(entry) {
-            return if is_last {
-                self.shutdown_write(index)
-            };
+            if is_last {
+                self.shutdown_write(index);
+            }
+            return Ok(());
         }
-        self.queue_unwritten(index, batches, written);
+        self.queue_unwritten(index, batches, written)
     }
 
     /// Queues what remains of `batches` after the kernel accepted `written` bytes.
-    fn queue_unwritten<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone, written: usize) {
+    fn queue_unwritten<'a>(
+        &mut self,
+        index: u32,
+        batches: impl Iterator<Item = &'a FrameBatch> + Clone,
+        written: usize,
+    ) -> Result<(), Overflow> {
         let entry = self.slab.at(index);
         let mut outbox = Box::new(Outbox::new(self.now, false));
         let mut skip = written;
@@ -100,22 +113,25 @@ impl IoWorker {
             (self.tally.outbox_bytes + outbox.bytes(), self.tally.outbox_frames + outbox.frames());
         entry.outbox = Some(outbox);
         self.schedule_check(index, self.now.after_ms(self.shared.limits.slow_ms));
-        self.queue(index, rest);
+        let queued = self.queue(index, rest);
         if tls_has_room(self.slab.at(index)) {
             self.write_outbox(index);
         }
+        queued
     }
 
-    /// Pushes the batches to the outbox, which applies its limits.
-    fn queue<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch>) {
+    /// Pushes the batches to the outbox, which applies its limits. An overflow closes the connection.
+    fn queue<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch>) -> Result<(), Overflow> {
         let now = self.now;
         let entry = self.slab.at(index);
         // Held output waits for the initial sync, or a close frame in its place, and not for the kernel.
         let was_blocked = entry.outbox.as_ref().is_some_and(|outbox| outbox.has_bytes() && !outbox.held) || !is_tls_flushed(entry);
         let before = outbox_size(entry);
         entry.outbox.get_or_insert_with(|| Box::new(Outbox::new(now, false)));
+        let mut queued = Ok(());
         for batch in batches {
-            if self.queue_one(index, batch).is_err() {
+            queued = self.queue_one(index, batch);
+            if queued.is_err() {
                 self.drop_slow(index);
                 break;
             }
@@ -129,6 +145,7 @@ impl IoWorker {
             outbox.since = now;
             self.write_outbox(index);
         }
+        queued
     }
 
     fn queue_one(&mut self, index: u32, batch: &FrameBatch) -> Result<(), Overflow> {
