@@ -182,7 +182,7 @@ fn closing_a_stream_closes_its_connection_after_the_accepted_frames() {
         assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { connection: closed, .. } if closed == connection));
     }
     assert!((0..3_000).any(|_| {
-        std::thread::sleep(std::time::Duration::from_millis(10));
+        std::thread::sleep(std::time::Duration::from_millis(10)); // poll
         fallback.stream_count() == 0
     }));
 }
