@@ -3,7 +3,7 @@
 import type { ClusterNode, ClusterStatus, NodeHealth } from '@hubbub/sdk';
 import { expect, test } from 'vitest';
 import { linesOf, MEASURES, STEP_MS } from '../src/cluster/series';
-import { limitationsOf, sharesOf, verdictOf } from '../src/cluster/status';
+import { isHealthy, limitationsOf, sharesOf, verdictOf } from '../src/cluster/status';
 
 function node(id: number, changes: Partial<NodeHealth> = {}): ClusterNode {
   const health = { ready: true, problems: [], limitations: [], connections: 0, memory_bytes: 0, ...changes };
@@ -38,6 +38,11 @@ test.each<[string, string, Partial<ClusterStatus>]>([
   ['a cluster without a leader', 'noQuorum', { leader: undefined }],
 ])('%s is %s', (_, verdict, changes) => {
   expect(verdictOf({ ...STATUS, ...changes })).toBe(verdict);
+});
+
+test.each(['quorum: a voter is down', 'release: node 2 is outdated'])('"%s" needs attention, but its reporter is healthy', (problem) => {
+  const reporter = node(1, { problems: [problem] });
+  expect([isHealthy(reporter), verdictOf({ ...STATUS, nodes: [reporter] })]).toEqual([true, 'degraded']);
 });
 
 test('a limitation is listed once, with its nodes', () => {

@@ -69,7 +69,9 @@ test('a backup and a failing webhook appear without a reload', async () => {
 
 test('a killed node is shown as down, and its slots go to the others', async () => {
   await group.kill(2);
-  await eventually(() => row(tab, 'Down').innerText()).toMatch(/Slots\s+0$/);
+  // The other nodes' warnings about the missing voter also contain the word.
+  const down = row(tab, 'Down').filter({ has: tab.page.getByText('Down', { exact: true }) });
+  await eventually(() => down.innerText()).toMatch(/Slots\s+0$/);
   await eventually(() => facts('Healthy nodes')).toEqual(['2 of 3']);
 });
 

@@ -31,7 +31,11 @@ export function sharesOf({ nodes, owners, moving }: ClusterStatus): Share[] {
   });
 }
 
-export const isHealthy = ({ state, health }: ClusterNode): boolean => state !== 'down' && !!health?.ready && health.problems.length === 0;
+/** Every running node reports these problems, but they are about another member. */
+const isAboutCluster = (problem: string): boolean => /^(quorum|release): /.test(problem);
+
+export const isHealthy = ({ state, health }: ClusterNode): boolean =>
+  state !== 'down' && !!health?.ready && health.problems.every(isAboutCluster);
 
 export const isBehind = ({ lag_ms, failing }: Backlog): boolean => lag_ms > BEHIND_MS || failing > 0;
 
@@ -39,7 +43,8 @@ export const hasBackupFailed = (status: ClusterStatus): boolean => (status.backu
 
 export function verdictOf(status: ClusterStatus): 'noQuorum' | 'degraded' | 'healthy' {
   if (status.leader === undefined && status.nodes.length > 1) return 'noQuorum';
-  return status.nodes.every(isHealthy) && !status.backlogs.some(isBehind) && !hasBackupFailed(status) ? 'healthy' : 'degraded';
+  const hasNoProblem = status.nodes.every((node) => isHealthy(node) && !node.health?.problems.length);
+  return hasNoProblem && !status.backlogs.some(isBehind) && !hasBackupFailed(status) ? 'healthy' : 'degraded';
 }
 
 /** Each limitation with the nodes that report it. */
