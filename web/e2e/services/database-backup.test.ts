@@ -10,7 +10,7 @@ import { CODE, error } from './cassandra/protocol';
 import { ScyllaProxy } from './cassandra/proxy';
 import { Cassandra, type Env, hex, hubbub } from './cassandra/server';
 
-const HISTORY_SCAN = /^SELECT partition_key, .*\.history$/;
+const HISTORY_SCAN = /^SELECT token\(partition_key\), .*\.history WHERE /;
 const LOOKUP_FAILED = error(CODE.unauthorized, 'Unable to perform authorization of permissions: Operation timed out');
 const DENIED = error(CODE.unauthorized, 'no SELECT permission');
 let db: Cassandra, proxy: ScyllaProxy, node: HubbubNode, api: Api, ann: Person, room: string;
