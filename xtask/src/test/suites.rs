@@ -15,8 +15,10 @@ const API_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=3"];
 /// A browser file keeps about one core busy.
 const BROWSER_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
 
+/// Leaves the kills of offline commands to `rust/load`, because 200 of each take over 15 minutes.
 pub fn kills() -> Result<Tally> {
-    run_and_tally(run::cargo().args(["test", "--workspace", "--test", "system", "kill::"]).env("HUBBUB_KILLS", "200"))
+    let arguments = ["test", "--workspace", "--test", "system", "--", "kill::", "--skip", "kill::commands::"];
+    run_and_tally(run::cargo().args(arguments).env("HUBBUB_KILLS", "200"))
 }
 
 pub fn power() -> Result<Tally> {
