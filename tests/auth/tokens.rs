@@ -166,6 +166,16 @@ async fn a_token_of_another_installation_is_refused() {
 }
 
 #[tokio::test]
+async fn a_rotation_past_the_limit_of_keys_is_refused_with_its_reason() {
+    let node = TestAuth::new().await;
+    for _ in 0..62 {
+        node.auth.rotate_keys().await.unwrap();
+    }
+    let error = node.auth.rotate_keys().await.unwrap_err();
+    assert!(error.code() == ErrorCode::Busy && error.to_string().contains("too many signing keys"), "{error}");
+}
+
+#[tokio::test]
 async fn tokens_signed_before_a_key_rotation_stay_valid_until_they_expire() {
     let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap();

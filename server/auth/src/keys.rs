@@ -57,7 +57,7 @@ impl Auth {
         let now = self.now();
         let old = self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
         if old.len() >= KEYS_MAX - 1 {
-            return Err(Error::Busy);
+            return Err(Error::Refused(ErrorCode::Busy, "there are too many signing keys; retry when the oldest have expired".into()));
         }
         // Stored first, so that a crash leaves two signing keys rather than none.
         let key = generate_newest(&old, now)?;
