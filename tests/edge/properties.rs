@@ -125,3 +125,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn outbox_discards_whatever_follows_the_close_frame() {
+    let chunk = |text: &'static str| Chunk { bytes: Bytes::from(text), frames: 1, class: Class::Direct };
+    let mut outbox = Outbox::new(Tick(0), false);
+    outbox.prepare_close(false);
+    outbox.push_last(chunk("close"));
+
+    let mut effects = Effects::default();
+    outbox.push(chunk("response"), &LIMITS, &mut effects).unwrap();
+    outbox.push_notice(chunk("behind"), &LIMITS, &mut effects).unwrap();
+    outbox.prepare_close(true);
+    outbox.push_last(chunk("second close"));
+
+    let mut slices = [IoSlice::new(&[]); 8];
+    assert_eq!(outbox.slices(&mut slices), 1);
+    assert_eq!(&*slices[0], b"close");
+}

@@ -77,6 +77,8 @@ pub struct Outbox {
     pub held: bool,
     /// The front chunk is the initial sync. It grows with the number of rooms and does not count against the limits.
     has_initial_sync: bool,
+    /// The close frame has been queued, so later output is discarded.
+    is_closed: bool,
     pulls: BTreeMap<u32, Pull>,
     /// Notices that wait outside the limits, at most as many as the connection has rooms. Invariant: empty if `chunks` is.
     deferred: VecDeque<Chunk>,
@@ -87,7 +89,7 @@ impl Outbox {
         let chunks = VecDeque::new();
         let pulls = BTreeMap::new();
         let deferred = VecDeque::new();
-        Self { chunks, bytes: 0, frames: 0, written: 0, since: now, held, has_initial_sync: false, pulls, deferred }
+        Self { chunks, bytes: 0, frames: 0, written: 0, since: now, held, has_initial_sync: false, is_closed: false, pulls, deferred }
     }
     pub fn bytes(&self) -> usize {
         self.bytes
@@ -104,6 +106,9 @@ impl Outbox {
     }
 
     pub fn push(&mut self, chunk: Chunk, limits: &OutboxLimits, effects: &mut Effects) -> Result<(), Overflow> {
+        if self.is_closed {
+            return Ok(());
+        }
         if let Class::Durable { room, head } = chunk.class
             && let Some(pull) = self.pulls.get_mut(&room)
         {
@@ -206,15 +211,19 @@ impl Outbox {
     /// Trims the queue before a close frame. With `keep_queued`, queued output is still sent, except for room events before the initial
     /// sync. Otherwise only the rest of a partly written chunk remains.
     pub fn prepare_close(&mut self, keep_queued: bool) {
+        if self.is_closed {
+            return;
+        }
         self.pulls.clear();
         self.deferred.clear();
         let should_keep = |chunk: &Chunk, held: bool| keep_queued && (!held || chunk.class == Class::Direct);
         let held = std::mem::take(&mut self.held);
         self.retain(|chunk| should_keep(chunk, held));
     }
-    /// Queues the close frame. It must follow `prepare_close`, and nothing may be pushed after it.
+    /// Queues the close frame. It must follow `prepare_close`. Whatever is pushed after it is discarded.
     pub fn push_last(&mut self, chunk: Chunk) {
         self.append(chunk);
+        self.is_closed = true;
     }
 
     /// The next bytes to write; returns how many slices were filled.
@@ -258,6 +267,9 @@ impl Outbox {
     }
 
     fn append(&mut self, chunk: Chunk) {
+        if self.is_closed {
+            return;
+        }
         self.bytes += chunk.bytes.len();
         self.frames += usize::from(chunk.frames);
         self.chunks.push_back(chunk);
