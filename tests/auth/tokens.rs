@@ -173,6 +173,9 @@ async fn a_rotation_past_the_limit_of_keys_is_refused_with_its_reason() {
     }
     let error = node.auth.rotate_keys().await.unwrap_err();
     assert!(error.code() == ErrorCode::Busy && error.to_string().contains("too many signing keys"), "{error}");
+
+    node.advance_ms(11 * 60 * 1000 + 6_000);
+    node.auth.rotate_keys().await.expect("the retired keys have expired");
 }
 
 #[tokio::test]

@@ -54,6 +54,8 @@ fn generate_newest(old: &[(SigningKey, u64)], now: u64) -> Result<SigningKey, Er
 impl Auth {
     /// Creates a new signing key and returns its `kid`. The old keys verify until their tokens have expired.
     pub async fn rotate_keys(&self) -> Result<String, Error> {
+        // Expired keys must not count against the limit, and without a running node nothing else deletes them.
+        self.reload_keys().await?;
         let now = self.now();
         let old = self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
         if old.len() >= KEYS_MAX - 1 {
