@@ -1,6 +1,6 @@
 name: hubbub
 description: A real-time client for the Hubbub chat server, for Dart and Flutter.
-version: 0.6.0
+version: 0.7.0
 publish_to: none
 
 environment:

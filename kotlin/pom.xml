@@ -5,7 +5,7 @@
 
   <groupId>hubbub</groupId>
   <artifactId>hubbub-parent</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <packaging>pom</packaging>
 
   <licenses>

@@ -4,21 +4,17 @@
 
 pub mod app;
 pub mod cli;
-mod compat;
 
 pub use {hubbub_admin as admin, hubbub_auth as auth, hubbub_backup as backup, hubbub_config as config, hubbub_telemetry as telemetry};
-
-pub use crate::compat::aliases::root::*;
 
 /// Client connections.
 pub mod edge {
     pub use hubbub_edge::*;
-    // The released type has a method that takes `Http`, so that crate defines it.
+    // The type has a method that takes `Http`, so that crate defines it.
     pub use hubbub_http::Peer;
 }
 
 /// The REST API and the web client's files.
 pub mod http {
-    pub use hubbub_http::released::Problem;
     pub use hubbub_http::{Admit, Config, Http, Peer};
 }

@@ -40,8 +40,6 @@ jobs:
       CARGO_TARGET_DIR: ${{ github.workspace }}/target
     steps:
       - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # Some checks compare with a release.
       - uses: actions/setup-node@v5
         with:
           node-version: 22
@@ -78,11 +76,11 @@ jobs:
 
   compat:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The releases are built from history.
+          fetch-depth: 0 # The previous release is built from history.
       - uses: actions/setup-node@v5
         with:
           node-version: 22

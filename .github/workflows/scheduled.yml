@@ -23,7 +23,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The releases are built from history.
+          fetch-depth: 0 # The previous release is built from history.
       - uses: actions/setup-node@v5
         with:
           node-version: 22

@@ -4,9 +4,7 @@
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
 //! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
-#[doc(hidden)]
 pub mod clock;
-mod compat;
 pub mod config;
 mod connect;
 mod delivery;
@@ -24,12 +22,9 @@ pub mod session;
 pub mod slot;
 mod telemetry;
 pub mod tick;
-#[doc(hidden)]
 pub mod work;
 
-pub use crate::compat::aliases::root::*;
 pub use clock::now_ms;
-pub use compat::command::{Command, Reply};
 pub use config::Config;
 pub use delivery::{ViewerRequest, subscribers, worker_queue};
 pub use error::Error;
@@ -37,8 +32,6 @@ pub use history::{PageQuery, Pinned, View, project};
 pub use journal::{BatchListener, CommitListener, Commits};
 pub use limits::shed::Class;
 pub use node::{ClusterContext, ConnectRequest, Load, NEW_ROOM, Node, NodeMetrics};
-#[doc(hidden)]
 pub use room::reactions::canonical_emoji;
 pub use telemetry::trace;
-#[doc(hidden)]
 pub use {node::Submission, room::reply::Destination};

@@ -37,7 +37,6 @@ pub struct Explanation {
 }
 
 impl Explanation {
-    #[doc(hidden)]
     pub fn into_error(self, denial: Denial) -> RequestError {
         RequestError { message: self.message, retry_after_ms: self.retry_after_ms, ..denial.into() }
     }
@@ -56,7 +55,6 @@ pub trait RestrictionSource: Send + Sync {
     fn restrictions(&self, subject: &Subject<'_>) -> Result<Restrictions, Load>;
 
     /// What a decision asks for: the restrictions that can affect the action, and what the room's type denies.
-    #[doc(hidden)]
     fn constraints(&self, subject: &Subject<'_>) -> Result<(Restrictions, Denials), Load> {
         let restrictions = if subject.action.impact() > Impact::Private { self.restrictions(subject)? } else { Restrictions::default() };
         Ok((restrictions, Denials::default()))
@@ -66,7 +64,6 @@ pub trait RestrictionSource: Send + Sync {
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation;
 
     /// What the decision calls instead of [`Self::explain`]. A source overrides it to give a denial a more specific reason.
-    #[doc(hidden)]
     fn refuse(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> RequestError {
         self.explain(subject, denial, is_final).into_error(denial)
     }
@@ -78,14 +75,12 @@ pub trait RestrictionSource: Send + Sync {
     fn load_concealed(&self, users: &[UserId]) -> Option<Load>;
 
     /// Whether [`Self::is_presence_open`] can be true. The answer must not change while the node runs.
-    #[doc(hidden)]
     fn has_open_presence(&self) -> bool {
         false
     }
 
     /// Whether the viewer sees the user's presence even without a shared room. `None` as for [`Self::concealed`], until
     /// [`Self::load_concealed`] has loaded both users.
-    #[doc(hidden)]
     fn is_presence_open(&self, _user: UserId, _viewer: UserId) -> Option<bool> {
         Some(false)
     }
@@ -97,25 +92,21 @@ pub trait RestrictionSource: Send + Sync {
     fn hides_online_count(&self, room: RoomId) -> Option<bool>;
 
     /// Whether any user may be a customer, that is, denied the directory. The answer must not change while the node runs.
-    #[doc(hidden)]
     fn has_customers(&self) -> bool {
         false
     }
 
     /// Whether the user is a customer, from memory.
-    #[doc(hidden)]
     fn is_customer(&self, _user: UserId) -> Result<bool, Load> {
         Ok(false)
     }
 
     /// The workspaces among `rooms` if the user is a customer, and otherwise none.
-    #[doc(hidden)]
     fn customer_workspaces(&self, _user: UserId, _rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {
         Box::pin(async { Ok(Vec::new()) })
     }
 
     /// The direct rooms that the user has declined, and is still in because nobody can leave one.
-    #[doc(hidden)]
     fn declined_rooms(&self, _user: UserId) -> BoxFuture<'_, Result<Vec<RoomId>, ErrorCode>> {
         Box::pin(async { Ok(Vec::new()) })
     }

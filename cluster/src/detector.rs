@@ -13,8 +13,6 @@ use schema::timing::{Backoff, PauseDetector};
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-pub use crate::compat::aliases::detector::*;
-
 /// How often each node sends a heartbeat to the leader.
 pub const HEARTBEAT_MS: u64 = 50;
 /// How often a quiet learner sends one.

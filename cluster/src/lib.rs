@@ -3,21 +3,17 @@
 //! [`Member`] is the server's entry point: it manages keys, joining and the listener. It wraps [`Membership`], which runs Raft and failure
 //! detection.
 
-mod compat;
 pub mod detector;
-#[doc(hidden)]
 pub mod fitness;
 pub mod link;
 pub mod member;
 pub mod membership;
 pub mod plan;
 mod raft;
-#[doc(hidden)]
 pub mod recovery;
 pub mod ring;
 pub mod state;
 
-pub use crate::compat::aliases::root::*;
 pub use member::Member;
 pub use membership::Membership;
 pub use ring::{Kind, NodeId, Placement, Ring, Table, slot_of};

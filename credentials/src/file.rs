@@ -1,11 +1,16 @@
 //! Reads files as editors and shells save them. An error names the file, and never quotes it.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use encoding_rs::UTF_8;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+const BEGIN: &str = "-----BEGIN ";
+const MISPLACED_BEGIN: &str = "a PEM block's BEGIN marker is not on a line of its own";
 
 #[derive(Debug)]
 pub struct Error {
@@ -31,26 +36,23 @@ pub fn read_binary(path: &Path) -> Result<Vec<u8>, Error> {
     })
 }
 
-/// Reads UTF-8, or UTF-16 with a byte order mark. Removes the mark, also from PEM blocks that were concatenated.
 pub fn read_text(path: &Path) -> Result<String, Error> {
-    read(path, |bytes| {
-        let text = match bytes.as_slice() {
-            [0xff, 0xfe, rest @ ..] => from_utf16(rest, u16::from_le_bytes),
-            [0xfe, 0xff, rest @ ..] => from_utf16(rest, u16::from_be_bytes),
-            other => str::from_utf8(other).ok().map(str::to_owned),
-        };
-        let text = text.ok_or_else(|| invalid("the file is not text; save it as UTF-8"))?;
-        Ok(text.trim_start_matches('\u{feff}').replace("\u{feff}-----BEGIN", "-----BEGIN"))
-    })
+    read(path, |bytes| decode_text(&bytes).map(Cow::into_owned))
 }
 
-/// For a library that parses PEM itself. Returns ASCII with Unix line ends.
+/// Decodes UTF-8, or UTF-16 with a byte order mark. Removes the mark.
+pub fn decode_text(bytes: &[u8]) -> io::Result<Cow<'_, str>> {
+    let (text, _, is_malformed) = UTF_8.decode(bytes);
+    if is_malformed { Err(invalid("not readable as text; save it as UTF-8")) } else { Ok(text) }
+}
+
+/// For a library that parses PEM itself.
 pub fn read_pem(path: &Path) -> Result<String, Error> {
     read(path, |bytes| {
-        let text = normalize_pem(&bytes);
+        let text = decode_pem(&bytes)?;
         // The library's own error could quote a damaged block.
         <(pem::SectionKind, Vec<u8>)>::pem_slice_iter(text.as_bytes()).try_for_each(|block| block.map(drop)).map_err(damaged)?;
-        if text.contains("-----BEGIN ") || bytes.is_empty() { Ok(text) } else { Err(invalid("the file contains no PEM block")) }
+        if text.contains(BEGIN) || bytes.is_empty() { Ok(text.into_owned()) } else { Err(invalid("the file contains no PEM block")) }
     })
 }
 
@@ -61,14 +63,14 @@ pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, Er
 
 /// Returns at least one certificate.
 pub fn parse_certificates(bytes: &[u8]) -> io::Result<Vec<CertificateDer<'static>>> {
-    let text = normalize_pem(bytes);
+    let text = decode_pem(bytes)?;
     let certificates = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>().map_err(damaged)?;
     if certificates.is_empty() { Err(invalid("the file contains no PEM certificate")) } else { Ok(certificates) }
 }
 
 pub fn read_private_key(path: &Path) -> Result<PrivateKeyDer<'static>, Error> {
     read(path, |bytes| {
-        let text = normalize_pem(&bytes);
+        let text = decode_pem(&bytes)?;
         PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| match error {
             _ if text.contains("ENCRYPTED") => invalid("the key is encrypted; remove its passphrase with `openssl pkey`"),
             pem::Error::NoItemsFound => invalid("the file contains no PEM private key"),
@@ -81,25 +83,23 @@ fn read<T>(path: &Path, decode: impl FnOnce(Vec<u8>) -> io::Result<T>) -> Result
     std::fs::read(path).and_then(decode).map_err(|cause| Error { path: path.to_owned(), cause })
 }
 
-fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
-    String::from_utf16(&units).ok().filter(|_| rest.is_empty())
-}
-
-/// PEM is ASCII. Dropping all other bytes and zeros therefore decodes a bundle whose parts have different encodings and marks.
-fn normalize_pem(bytes: &[u8]) -> String {
-    let ascii: String = bytes.iter().filter(|byte| matches!(byte, 1..=0x7f)).map(|byte| char::from(*byte)).collect();
-    // `cat` joins two markers if the first file lacks its last line end.
-    let separated = ascii.replace("----------BEGIN ", "-----\n-----BEGIN ");
-    let lines = separated.split(['\r', '\n']).map(str::trim_end).filter(|line| !line.is_empty());
-    lines.flat_map(|line| [line, "\n"]).collect()
+/// Comments around the blocks may be in any code page. Refuses a badly joined bundle, of which the parser would skip blocks silently.
+fn decode_pem(bytes: &[u8]) -> io::Result<Cow<'_, str>> {
+    let (text, encoding, _) = UTF_8.decode(bytes);
+    let has_foreign_part = if encoding == UTF_8 { text.contains("-\0-\0") } else { String::from_utf8_lossy(bytes).contains(BEGIN) };
+    if has_foreign_part || text.contains("\u{feff}-----BEGIN ") {
+        return Err(invalid("the file mixes encodings or has a byte order mark inside; save its parts as plain UTF-8, then join them"));
+    }
+    if text.contains("----------BEGIN ") {
+        return Err(invalid(MISPLACED_BEGIN));
+    }
+    Ok(text)
 }
 
 fn damaged(error: pem::Error) -> io::Error {
     invalid(match error {
         pem::Error::MissingSectionEnd { .. } => "a PEM block has no END line",
-        pem::Error::IllegalSectionStart { .. } => "a PEM block's BEGIN marker is not on a line of its own",
+        pem::Error::IllegalSectionStart { .. } => MISPLACED_BEGIN,
         _ => "a PEM block is not valid Base64",
     })
 }
@@ -127,16 +127,25 @@ mod tests {
     }
 
     #[test]
-    fn a_bundle_keeps_every_certificate_however_its_parts_were_saved() {
-        let texts = ["\n", "\r\n", "\r", " \n\n"].map(|end| CERTIFICATE.replace('\n', end));
-        let parts: Vec<Vec<u8>> = texts.iter().map(String::as_str).chain([CERTIFICATE.trim_end()]).flat_map(encodings).collect();
-        for first in &parts {
-            for second in &parts {
-                let bundle = [first.as_slice(), second.as_slice()].concat();
-                assert_eq!(with_file(&bundle, read_pem).unwrap(), CERTIFICATE.repeat(2));
-                assert_eq!(with_file(&bundle, read_certificates).unwrap(), vec![CertificateDer::from(vec![1, 2, 3]); 2]);
-            }
+    fn a_bundle_keeps_every_certificate_however_it_was_saved() {
+        let texts = ["\n", "\r\n", "\r", " \n\n"].map(|end| CERTIFICATE.repeat(2).replace('\n', end));
+        let with_latin_1_comment = [b"# caf\xe9\n".as_slice(), texts[0].as_bytes()].concat();
+        for bundle in texts.iter().map(String::as_str).flat_map(encodings).chain([with_latin_1_comment]) {
+            let certificates = with_file(&bundle, read_certificates).unwrap();
+            assert_eq!(certificates, vec![CertificateDer::from(vec![1, 2, 3]); 2]);
+            assert_eq!(parse_certificates(with_file(&bundle, read_pem).unwrap().as_bytes()).unwrap(), certificates);
         }
+    }
+
+    #[test]
+    fn a_badly_joined_bundle_is_refused() {
+        let [plain, marked, utf16, _] = encodings(CERTIFICATE);
+        for parts in [[&plain, &marked], [&plain, &utf16], [&utf16, &plain], [&utf16, &utf16]] {
+            let bundle = parts.map(Vec::as_slice).concat();
+            assert!(with_file(&bundle, read_certificates).unwrap_err().contains("mixes encodings"));
+        }
+        let without_line_end = CERTIFICATE.trim_end().repeat(2);
+        assert!(with_file(without_line_end.as_bytes(), read_pem).unwrap_err().ends_with(MISPLACED_BEGIN));
     }
 
     #[test]

@@ -3,5 +3,5 @@
 mod file;
 mod verifier;
 
-pub use file::{Error, parse_certificates, read_binary, read_certificates, read_pem, read_private_key, read_text};
+pub use file::{Error, decode_text, parse_certificates, read_binary, read_certificates, read_pem, read_private_key, read_text};
 pub use verifier::{Verifier, advice};

@@ -69,11 +69,14 @@ final class _Participant {
           'before': page.before,
         };
       case {'op': 'subscribe'}:
-        final token = command['token'] as String?;
         final page = await client.subscribe(
           room: command['room'] as String?,
           name: command['name'] as String?,
-          token: token == null ? null : () async => token,
+          token: switch (command) {
+            {'token': final String token} => () async => token,
+            {'token_url': final String url} => () => _download(url),
+            _ => null,
+          },
           reactionEvents: _hasChanges,
         );
         return {'room': page.room};

@@ -10,9 +10,8 @@
 #
 # Nodes receive every HUBBUB_ setting from the shell or from .env, and see the directory ./config as /config.
 # To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/deploying.md).
-# For a trial, sign up at http://localhost:8080: the first account becomes the administrator, and chooses who else can sign up.
-# Otherwise put HUBBUB_AUTH_SIGNUP=invite in .env, or `closed` for an application's users, and run
-# `docker compose exec node hubbub user add NAME`.
+# To create the administrator, open the set-up link that `docker compose logs node` shows, or run
+# `docker compose exec node hubbub user add NAME`. Other users then need an invitation.
 
 name: hubbub
 
@@ -26,8 +25,7 @@ x-hubbub: &hubbub
   stop_grace_period: 90s
   # Publish through a TLS proxy (../proxy), and list the proxy in HUBBUB_EDGE_TRUSTED_PROXIES.
   ports: ["${HUBBUB_PORT:-127.0.0.1:8080}:8080"]
-  # signup-variables.env applies only if its variable is set, so that its default never overrides hubbub.toml.
-  env_file: [variables.env, "${HUBBUB_AUTH_SIGNUP+signup-}variables.env"]
+  env_file: [variables.env]
   volumes: ["data:/data", &config "./config:/config:ro"]
   networks:
     default:
@@ -45,6 +43,8 @@ x-node: &node
 
 x-settings: &settings
   HUBBUB_LISTEN_ADMIN: 0.0.0.0:9090
+  # It must stay in one place when a restore changes the data directory.
+  HUBBUB_PRIVACY_LEDGER: ${HUBBUB_PRIVACY_LEDGER-/data/erasures.jsonl}
   HUBBUB_CALLS_LIVEKIT_API_URL: ${HUBBUB_CALLS_LIVEKIT_API_URL:-http://livekit:7880}
   HUBBUB_CALLS_LIVEKIT_KEY: ${HUBBUB_CALLS_LIVEKIT_KEY:-hubbub}
 

@@ -34,7 +34,7 @@ async function route(request) {
   const { pathname } = new URL(request.url ?? '/', origin);
   const visitor = sessions.get(/live_session=([\w-]+)/.exec(request.headers.cookie ?? '')?.[1] ?? '');
   if (request.method === 'POST' && pathname === '/login') return logIn(new URLSearchParams(await text(request)));
-  if (pathname === '/chat-token') return visitor ? [200, { 'cache-control': 'no-store' }, await chatToken(visitor)] : [204];
+  if (pathname === '/chat-token') return visitor ? [200, { 'cache-control': 'private, no-store' }, await chatToken(visitor)] : [204];
   if (pathname !== '/') return [404];
   const page = (await readFile(join(import.meta.dirname, 'public/index.html'), 'utf8'))
     .replace('{{node}}', nodes[0])
@@ -42,7 +42,7 @@ async function route(request) {
     .replace('{{name}}', roomName)
     .replace('{{moderator}}', visitor?.moderator ? 'moderator' : '')
     .replace('{{visitor}}', visitor ? 'known' : 'unknown');
-  return [200, { 'content-type': 'text/html', 'cache-control': 'no-store' }, page];
+  return [200, { 'content-type': 'text/html', 'cache-control': 'private, no-store' }, page];
 }
 
 createServer(async (request, response) => {

@@ -28,7 +28,7 @@ async function route(request) {
   }
   if (pathname === '/chat-session') {
     const account = accountOf(request.headers.cookie);
-    return account ? [200, { 'cache-control': 'no-store' }, JSON.stringify(await chatSession(account))] : [401];
+    return account ? [200, { 'cache-control': 'private, no-store' }, JSON.stringify(await chatSession(account))] : [401];
   }
   if (pathname === '/webhook') {
     await onWebhook(await text(request), request.headers);

@@ -36,7 +36,7 @@ impl Consumer for Timer {
 async fn submit(node: Node, room: RoomId, act: RoomCommand) -> u64 {
     let (reply, response) = oneshot::channel();
     let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
-    node.command(actors::Command { user: UserId::default(), order, act, reply: actors::Reply::Once(reply) });
+    node.submit([actors::Submission { user: UserId::default(), header: order, act, destination: actors::Destination::Caller(reply) }]);
     let landed = response.await.expect("the room responds").expect("the room accepts the command");
     now_ms().saturating_sub(landed.at)
 }

@@ -6,7 +6,6 @@ pub mod audit;
 pub mod bots;
 pub mod calls;
 pub mod commands;
-mod compat;
 pub mod documents;
 pub mod e2ee;
 pub mod engagement;
@@ -17,7 +16,6 @@ pub mod later;
 pub mod mail;
 pub mod moderation;
 pub mod notify;
-#[doc(hidden)]
 pub mod offboarding;
 pub mod people;
 pub mod platform;
@@ -34,7 +32,6 @@ pub mod streams;
 pub mod tenants;
 pub mod threads;
 pub mod transfer;
-#[doc(hidden)]
 pub mod viewers;
 pub mod webhooks;
 pub mod workspaces;
@@ -42,7 +39,7 @@ pub mod workspaces;
 use futures_util::FutureExt;
 pub use platform::cmid::derive_cmid;
 pub use platform::error::Error;
-pub use platform::host::{Caller, Host, Rejected, RoomService, now_ms};
+pub use platform::host::{Caller, Host, Listing, Rejected, RoomService, now_ms};
 pub use platform::lifecycle as personal;
 pub use platform::{feed, jobs, outbound, task};
 

@@ -42,8 +42,7 @@ impl Sharing {
 
     async fn check(&self, user: UserId, target: RoomId, reference: Reference) -> Result<(), Error> {
         self.host.permit(user, target, Action::Read).await?;
-        let missing = || Error::new(ErrorCode::NotFound, "the message to forward does not exist, or is in an encrypted room");
-        let original = forward::resolve(&self.host, user, reference).await?.ok_or_else(missing)?;
+        let original = forward::require(&self.host, user, reference).await?;
         self.refusal(user, target, &original).await?.map_or(Ok(()), |detail| Err(Error::new(ErrorCode::Forbidden, detail)))
     }
 

@@ -6,7 +6,7 @@
   <parent>
     <groupId>hubbub</groupId>
     <artifactId>hubbub-parent</artifactId>
-    <version>0.6.0</version>
+    <version>0.7.0</version>
   </parent>
   <artifactId>hubbub-consumers</artifactId>
 
@@ -18,7 +18,7 @@
     <dependency>
       <groupId>hubbub</groupId>
       <artifactId>hubbub</artifactId>
-      <version>0.6.0</version>
+      <version>0.7.0</version>
     </dependency>
   </dependencies>
 

@@ -6,7 +6,7 @@
   <parent>
     <groupId>hubbub</groupId>
     <artifactId>hubbub-parent</artifactId>
-    <version>0.6.0</version>
+    <version>0.7.0</version>
   </parent>
   <artifactId>hubbub</artifactId>
   <name>Hubbub Kotlin SDK</name>

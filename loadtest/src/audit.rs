@@ -9,8 +9,6 @@ use tokio::time::{Instant, sleep};
 use crate::client::{Api, Error, is_temporary};
 use crate::history::{Clock, Entry, Recorder};
 
-pub use crate::compat::aliases::audit::*;
-
 pub(crate) const PAGE_SIZE: usize = 200;
 /// A page request that still fails after this time fails the audit.
 pub(crate) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);

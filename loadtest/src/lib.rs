@@ -8,7 +8,6 @@ pub mod canary;
 pub mod check;
 pub mod client;
 pub mod cluster;
-mod compat;
 mod consistency;
 mod counting;
 mod deployment;
@@ -30,5 +29,3 @@ pub mod scenario;
 mod slow_time;
 pub mod users;
 pub mod view;
-
-pub use crate::compat::aliases::root::*;

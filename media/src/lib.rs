@@ -1,6 +1,5 @@
 //! File storage and media processing.
 
-mod compat;
 pub mod html;
 pub mod location;
 pub mod picture;

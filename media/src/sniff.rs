@@ -29,7 +29,6 @@ pub fn content_type(head: &[u8], declared: &str) -> Option<&'static str> {
 }
 
 /// The length of the ID3v2 tag that `head` starts with, including its header and footer.
-#[doc(hidden)]
 pub fn id3_length(head: &[u8]) -> Option<u64> {
     let [b'I', b'D', b'3', version @ 2..=4, _, flags, size @ ..] = head.get(..10)? else { return None };
     let has_footer = *version == 4 && flags & 0x10 != 0;

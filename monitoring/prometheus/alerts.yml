@@ -348,7 +348,7 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubJobsFailing"
       - alert: HubbubJobsBehind
         expr: |-
-          max by (installation, queue) (hubbub_jobs_lag_seconds{queue!~"bulk_mail|videos|exports"}) > 120
+          max by (installation, queue) (hubbub_jobs_lag_seconds{queue!~"bulk_mail|videos|exports|locations"}) > 120
         for: 1m
         labels: { service: hubbub, severity: ticket }
         annotations:

@@ -82,6 +82,8 @@ class Driver:
                 return {"messages": [describe(message) for message in page.messages], "before": page.before}
             case "subscribe":
                 room, name, token = map(command.get, ("room", "name", "token"))
+                if "token_url" in command:
+                    token = partial(fetch_token, command["token_url"])
                 return {"room": (await client.subscribe(room, name=name, token=token, reaction_events=self.has_changes)).room}
             case "typing":
                 await client.typing(command["room"], command["on"])

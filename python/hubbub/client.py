@@ -187,8 +187,7 @@ class Client(Transport):
         show_attachments: bool = False,
     ) -> RoomAccess:
         """Replace the room's policy for viewers; omitted settings are reset. `post` and `react` need "signed_in" or "anyone"."""
-        # Unused settings are left out, because older nodes do not know them.
-        settings = {"budget": budget, "show_custom": show_custom or None, "show_attachments": show_attachments or None}
+        settings = {"budget": budget, "show_custom": show_custom, "show_attachments": show_attachments}
         body = {"viewers": viewers, "post": post, "react": react, **settings}
         return cast(RoomAccess, self.request("PUT", f"/v1/server/rooms/{room}/access", body, retry=True))
 
@@ -234,14 +233,15 @@ class Client(Transport):
         path = with_query(f"/v1/server/rooms/{room}/users/{user}/files", name=name)
         return cast(UploadedFile, self.request("POST", path, file=content, retry=True))
 
-    def post_batch(self, messages: Sequence[Message], *, key: str | None = None, ordered: bool = False) -> BatchResults:
+    def post_batch(self, messages: Sequence[Message], *, key: str | None = None, ordered: bool | None = None) -> BatchResults:
         """Post up to 1,000 messages, and import those with `origin`; check `failed`.
 
-        With `ordered`, each room stops at its first refused message, so that a corrected repeat keeps the order. Set it for imports.
+        With `ordered`, each room stops at its first refused message, so that a corrected repeat keeps the order. It is the default
+        if any message has an `origin`.
         The request is retried only if it has a `key`, or every message has one.
         """
         retry = bool(key) or all(message.get("key") for message in messages)
-        body = {"messages": list(messages), "ordered": ordered or None}
+        body = {"messages": list(messages), "ordered": ordered}
         return cast(BatchResults, self.request("POST", "/v1/server/messages/batch", body, key=key, retry=retry))
 
     def history(self, room: str, *, after: int = 0, limit: int = 200) -> Page:

@@ -5,14 +5,14 @@ import os
 import random
 import threading
 import time
-from copy import copy
-from http.client import HTTPException, HTTPResponse
+from dataclasses import dataclass, field
 from typing import Any
-from urllib.error import HTTPError
-from urllib.parse import quote, urlencode
-from urllib.request import Request
+from urllib.parse import quote, urlencode, urlsplit
 
-from ._pool import Response, process_pool
+from urllib3 import BaseHTTPResponse
+from urllib3.exceptions import HTTPError
+
+from ._connections import manager_for
 from .models import Json
 
 DELAY_MAX_S = 10
@@ -30,6 +30,14 @@ class ApiError(Exception):
         self.status = status
         self.temporary = temporary
         self.retry_after = retry_after
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    method: str
+    url: str
+    headers: dict[str, str] = field(repr=False)
+    body: bytes | None = field(default=None, repr=False)
 
 
 class _RequestLimit:
@@ -84,18 +92,19 @@ class Transport:
         user: str | None = None,
     ) -> Any:
         """Call any route. `key` is the Idempotency-Key, and `user` is Hubbub-User. Set `retry` only if repeating the request is safe."""
+        headers = {"Authorization": f"Bearer {self._api_key}", "Content-Type": "application/json"}
+        data = file
         if file is not None:
-            request = Request(self._base_url + path, file, {"Content-Type": "application/octet-stream"}, method=method)
-        else:
-            data = None if body is None else encode_json({name: value for name, value in body.items() if value is not None})
-            request = Request(self._base_url + path, data, {"Content-Type": "application/json"}, method=method)
+            headers["Content-Type"] = "application/octet-stream"
+        elif body is not None:
+            data = encode_json({name: value for name, value in body.items() if value is not None})
         if user is not None:
-            request.add_header("Hubbub-User", user)
-        request.add_unredirected_header("Authorization", f"Bearer {self._api_key}")
+            headers["Hubbub-User"] = user
         if self._workspace is not None:
-            request.add_header("Hubbub-Workspace", quote(self._workspace, safe=""))
+            headers["Hubbub-Workspace"] = quote(self._workspace, safe="")
         if key:
-            request.add_header("Idempotency-Key", key)
+            headers["Idempotency-Key"] = key
+        request = Request(method, self._base_url + path, headers, data)
         for attempt in range(self._retries if retry else 0):
             try:
                 return self._send(request)
@@ -107,8 +116,7 @@ class Transport:
 
     def _send(self, request: Request) -> Any:
         with self._limit.semaphore():
-            # urllib rewrites a request for its proxy. Rewritten again for a retry, an HTTPS request would lose its TLS.
-            return send_request(copy(request), self._timeout)
+            return send_request(request, self._timeout)
 
 
 def encode_json(value: Json) -> bytes:
@@ -123,22 +131,40 @@ def with_query(path: str, **parameters: str | int | None) -> str:
 
 
 def send_request(request: Request, timeout: float) -> Any:
-    """Make one attempt. Return the JSON body, or None if the response is complete and has no body."""
+    """Make one attempt, and follow no redirect. Return the JSON body, or None if the response is complete and has no body."""
+    url = urlsplit(request.url)
+    # urllib3 would resolve it, so that an ID could select another route.
+    if {".", ".."} & set(url.path.split("/")):
+        raise ValueError("a path must not contain the segment `.` or `..`")
+    manager = manager_for(request.url)
     try:
-        try:
-            with process_pool().open(request, timeout) as response:
-                return _json_body(response)
-        except HTTPError as error:
-            with error:
-                raise _api_error(error) from None
-    except (OSError, HTTPException) as error:
-        raise ApiError(f"no response from {request.type}://{request.host}: {error}") from error
+        response = manager.request(
+            request.method,
+            request.url,
+            body=request.body,
+            headers=request.headers,
+            timeout=timeout,
+            retries=False,
+            redirect=False,
+            preload_content=False,
+        )
+        # http.client takes an interim response for the final one, which the next request would then receive.
+        if response.status < 200:
+            response.close()
+            raise ApiError(f"HTTP {response.status}", "unavailable", response.status)
+        body = response.read()
+    except HTTPError as error:
+        # If the network has dropped the other idle connections silently too, each would use up one retry.
+        manager.clear()
+        raise ApiError(f"no response from {url.scheme}://{url.netloc}: {error}") from error
+    if response.status >= 300:
+        raise _api_error(response, body)
+    return _json_body(response, body)
 
 
-def _json_body(response: Response | HTTPResponse) -> Any:
+def _json_body(response: BaseHTTPResponse, body: bytes) -> Any:
     # Without a length or chunks, a response that was cut in its headers reads as an empty body.
-    is_delimited = response.length is not None or response.chunked
-    body = response.read()
+    is_delimited = response.length_remaining is not None or response.chunked
     if is_delimited and not body:
         return None
     try:
@@ -147,15 +173,17 @@ def _json_body(response: Response | HTTPResponse) -> Any:
         raise ApiError("the response was cut short or is not JSON", "unavailable", response.status) from None
 
 
-def _api_error(response: HTTPError) -> ApiError:
+def _api_error(response: BaseHTTPResponse, body: bytes) -> ApiError:
+    status = response.status
     header = response.headers.get("Retry-After", "")
     retry_after = int(header) if header.isdecimal() else 0
     try:
-        problem = json.load(response)
-        error = ApiError(problem["detail"], problem["code"], response.code, problem["temporary"], retry_after)
+        problem = json.loads(body)
+        error = ApiError(problem["detail"], problem["code"], status, problem["temporary"], retry_after)
         error.reason = problem.get("reason")
         return error
     except (ValueError, KeyError, TypeError):
         # The response came from a proxy.
-        temporary = response.code >= 500 or response.code == 429
-        return ApiError(f"HTTP {response.code}", "unavailable" if temporary else "bad_request", response.code, temporary, retry_after)
+        temporary = status >= 500 or status == 429
+        detail = f"HTTP {status}: the URL redirects; use its target" if response.get_redirect_location() else f"HTTP {status}"
+        return ApiError(detail, "unavailable" if temporary else "bad_request", status, temporary, retry_after)

@@ -298,3 +298,9 @@ class DeliveryTest(unittest.TestCase):
         log = self.world.logs["a"]
         page = history_page({"from": 2, "events": log[1:4], "marks": log[:3:-1], "authors": []})
         self.assertEqual(([message.text for message in page.messages], page.before), (["third"], 2))
+
+    def test_an_imported_message_has_its_original_and_its_stored_time(self):
+        body = {"message": {"text": "old", "origin": {"at": 1_000}}}
+        event = {"room": "room", "seq": 2, "ordinal": 1, "at": 2_000, "user": "ada", "cmid": "", "body": body}
+        [message] = history_page({"from": 1, "events": [event], "authors": []}).messages
+        self.assertEqual((message.at, message.stored_at), (1_000, 2_000))

@@ -37,7 +37,8 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         self.enterContext(mock.patch("hubbub.realtime.addresses.backoff", return_value=0))
         self.enterContext(mock.patch.object(logging.getLogger("hubbub.realtime"), "handlers", [logging.NullHandler()]))
         self.sockets, self.rooms = asyncio.Queue(), [{"room": ROOM, "head": 1}]
-        self.refusal, self.level, self.tokens = None, 4, []
+        self.refusal, self.level, self.tokens = None, 6, []
+        self.refused_token = None
         self.is_holding = False
         quiet = logging.Logger("server", logging.CRITICAL)
         server = await self.enterAsyncContext(serve(self.accept, "127.0.0.1", 0, logger=quiet))
@@ -48,7 +49,7 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
 
     async def accept(self, socket):
         self.tokens.append(json.loads(await socket.recv())["hello"]["token"])
-        if self.level < 5 and self.tokens[-1] == "resume":
+        if self.tokens[-1] == self.refused_token:
             return await socket.close(4101)
         if self.refusal:
             await socket.send(json.dumps({"error": self.refusal}))
@@ -167,8 +168,7 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
             self.assertIsNone(link())
             self.assertEqual((await anext(client.notices())).error.code, "offline")
 
-    async def test_a_resume_token_saves_a_refresh_until_an_older_node_refuses_it(self):
-        self.level = 5
+    async def test_a_resume_token_saves_a_refresh_until_a_node_refuses_it(self):
         logins = [{"user": USER, "access": access, "expires_in_s": 600} for access in ("first", "second")]
         self.enterContext(mock.patch("hubbub.realtime.credentials.send_request", side_effect=logins))
         clock = self.enterContext(mock.patch("time.time", return_value=0))
@@ -179,15 +179,14 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
             self.assertEqual((renewal["service"], json.loads(renewal["data"])), ("resume", {"token": "first"}))
             await socket.send(json.dumps({"rpc": {"id": renewal["id"], "data": json.dumps({"token": "resume", "expires_in_s": 540})}}))
             clock.return_value = 900
-            for level in (5, 4):
-                self.level = level
+            for refused in (None, "resume"):
+                self.refused_token = refused
                 await socket.close(1001)
                 socket = await self.sockets.get()
             self.assertEqual(self.tokens, ["first", "resume", "resume", "second"])
             self.assertEqual([notice.error.code for notice in client._session.notices], ["offline"] * 2)
 
     async def test_heartbeats_are_answered_and_a_silent_server_is_pinged_and_left(self):
-        self.level = 5
         clock = self.enterContext(mock.patch("hubbub.realtime.link.time")).monotonic
         clock.return_value = 0
         async with RealtimeClient(self.url, access_token) as client:
@@ -252,6 +251,12 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         with self.assertRaisesRegex(RealtimeError, "too many rooms"):
             await self.enterAsyncContext(RealtimeClient(self.url, access_token))
 
+    async def test_a_server_that_is_too_old_is_refused_once(self):
+        self.level = 5
+        with self.assertRaisesRegex(RealtimeError, "too old") as raised:
+            await self.enterAsyncContext(RealtimeClient(self.url, access_token))
+        self.assertEqual((raised.exception.code, len(self.tokens)), ("protocol_error", 1))
+
     async def test_a_password_check_gets_a_minute(self):
         tokens = {"user": USER, "access": "access", "expires_in_s": 600}
         with mock.patch("hubbub.realtime.credentials.send_request", return_value=tokens) as send_request:
@@ -277,7 +282,7 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
                     await client.sign_out()
                     await client.sign_out()
             requests = [call.args[0] for call in send_request.call_args_list]
-            bearers = [request.get_header("Authorization") for request in requests if request.selector == "/v1/auth/logout"]
+            bearers = [request.headers["Authorization"] for request in requests if request.url.endswith("/v1/auth/logout")]
             self.assertEqual(bearers, ["Bearer old", "Bearer old", "Bearer new", "Bearer new"])
 
     async def test_signing_out_does_not_end_the_login_of_another_user(self):

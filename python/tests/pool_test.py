@@ -10,13 +10,12 @@ import ssl
 import tempfile
 import threading
 import unittest
-import urllib.request
 import warnings
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
-from hubbub import ApiError, Client
+from hubbub import ApiError, Client, _connections
 from hubbub.realtime import Password, link
 from hubbub.realtime.credentials import Authenticator
 from loopback import Handler, Server, create_certificate
@@ -45,11 +44,12 @@ class LoopbackTest(unittest.TestCase):
         # Without any proxy variable, macOS and Windows would use the system's settings.
         environment = {"SSL_CERT_FILE": str(self.certificate), "no_proxy": "unused.invalid"}
         self.enterContext(mock.patch.dict(os.environ, environment, clear=True))
-        self.enterContext(mock.patch("urllib.request._opener", None))
-        pools = self.enterContext(mock.patch("hubbub._pool._POOLS", {}))
-        self.addCleanup(lambda: [pool.close() for pool in pools.values()])
+        origins = self.enterContext(mock.patch("hubbub._connections._ORIGINS", {}))
+        self.addCleanup(origins.clear)
+        _connections.tls_context.cache_clear()
+        self.addCleanup(_connections.tls_context.cache_clear)
         self.enterContext(mock.patch("time.sleep"))
-        self.clock = self.enterContext(mock.patch("hubbub._pool.time")).monotonic
+        self.clock = self.enterContext(mock.patch("hubbub._connections.time")).monotonic
         self.clock.return_value = 0
 
     def start(self, tls=None):
@@ -165,13 +165,15 @@ class HttpTest(LoopbackTest):
         self.assert_calls_work(self.client)
         self.assertEqual(len(self.server.connections), 2)
 
-    def test_a_redirect_is_followed_without_the_key(self):
+    def test_a_redirect_is_a_permanent_error(self):
         other = self.start()
-        self.server.script += [replying(302, Location="/here"), replying(307, Location=f"{other.url}/there")]
-        self.assertEqual(self.client.request("POST", "/", {}), "/there")
-        requests = [(each.method, each.headers["Authorization"]) for each in self.server.requests + other.requests]
-        self.assertEqual(requests, [("POST", "Bearer key"), ("GET", None), ("GET", None)])
-        self.assert_counts(connections=1, requests=2)
+        self.server.script.append(replying(307, Location=other.url))
+        self.assertRaisesRegex(ApiError, "redirects", self.client.user, "ada")
+        self.assertEqual((len(self.server.requests), other.requests), (1, []))
+
+    def test_an_id_cannot_select_another_route(self):
+        self.assertRaises(ValueError, self.client.request, "DELETE", "/v1/server/rooms/a/members/../../b")
+        self.assert_counts(connections=0, requests=0)
 
     @unittest.skipUnless(hasattr(os, "fork"), "needs fork")
     def test_a_child_process_has_its_own_connections_and_limit(self):
@@ -215,6 +217,7 @@ class HttpsTest(HttpTest):
 
     def test_certificates_are_loaded_once(self):
         loads = self.count_certificate_loads()
+        self.client.user("ada")
         self.open_connections(8)
         self.assertEqual(loads.call_count, 1)
 
@@ -238,17 +241,6 @@ class HttpsTest(HttpTest):
         self.client.user("ada")
         client = Client(self.server.url.replace("127.0.0.1", "localhost"), "key")
         self.assertRaisesRegex(ApiError, "CERTIFICATE_VERIFY_FAILED", client.request, "GET", "/")
-
-    def test_an_installed_opener_decides_whom_to_trust(self):
-        def install(context):
-            urllib.request.install_opener(urllib.request.build_opener(urllib.request.HTTPSHandler(context=context)))
-
-        del os.environ["SSL_CERT_FILE"]
-        install(ssl.create_default_context(cafile=self.certificate))
-        self.assert_calls_work(self.client)
-        self.assert_counts(connections=1, requests=3)
-        install(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
-        self.assertRaisesRegex(ApiError, "CERTIFICATE_VERIFY_FAILED", self.client.request, "GET", "/")
 
 
 class ProxyTest(LoopbackTest):
@@ -308,12 +300,6 @@ class ProxyTest(LoopbackTest):
             self.assert_calls_work(Client(origin.url, "key"))
             self.assertEqual(len(origin.connections), 1)
         self.assertEqual([proxy.connections for proxy in proxies], [[], []])
-
-    def test_the_proxy_of_an_installed_opener_is_used(self):
-        proxy = self.start()
-        handler = urllib.request.ProxyHandler({"http": f"http://ada:p%40ss@{proxy.address}"})
-        urllib.request.install_opener(urllib.request.build_opener(handler))
-        self.check_forwarding(proxy)
 
 
 class EncodingTest(LoopbackTest):

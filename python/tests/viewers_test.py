@@ -1,4 +1,4 @@
-"""Subscriptions at protocol level 5: delivery without reactions, and the state of a room."""
+"""Subscriptions: delivery without reactions, and the state of a room."""
 
 import asyncio
 import json
@@ -185,10 +185,6 @@ class ViewsTest(unittest.TestCase):
     def test_totals_are_bounded_and_those_of_pins_stay(self):
         self.receive("reaction_totals", to=5000, totals=[likes(seq, 1) for seq in range(100, 100 + TOTALS_MAX)])
         self.assertEqual(list(self.counts()), [2, *range(101, 100 + TOTALS_MAX)])
-
-    def test_an_older_node_leaves_no_outdated_state(self):
-        self.views.subscribed({"room": ROOM, "start": "resumed"})
-        self.assertEqual((self.views.get(ROOM), self.views.changed), (None, {}))
 
 
 class AnonymousViewerTest(unittest.IsolatedAsyncioTestCase):

@@ -42,7 +42,6 @@ pub struct RequestedAccess {
 }
 
 /// Limits what all viewers of a room together can send to its audience. Members, moderators and the backend are exempt.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(deny_unknown_fields))]
 pub struct ViewerBudget {
@@ -55,7 +54,6 @@ pub struct ViewerBudget {
 }
 
 /// The settings that are saved with a [`RoomAccess`], which cannot gain fields.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ViewerSettings {

@@ -10,8 +10,6 @@ use crate::content::{Attachment, Custom, Thread};
 use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings, SettingsUpdate};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
-pub use crate::compat::aliases::client::*;
-
 /// Fields that make an ordered request exactly-once. Retry it unchanged, on any node, until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestHeader {
@@ -28,12 +26,10 @@ pub struct RequestHeader {
 impl RequestHeader {
     /// Turns the request into a duplicate check. It becomes its own predecessor, so a room of any release acknowledges it if it was admitted
     /// before, and otherwise refuses it: with `out_of_order`, unless the room's rules have another objection.
-    #[doc(hidden)]
     pub fn as_duplicate_check(self) -> Self {
         Self { prev: Some(self.cmid), ..self }
     }
 
-    #[doc(hidden)]
     pub fn is_duplicate_check(&self) -> bool {
         self.prev == Some(self.cmid)
     }
@@ -288,6 +284,14 @@ plain! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<u64>,
     }
+    /// Answer `token_expiring` with a new token, and the same `room`. Without `room`, the token is your application's JWT or an access token
+    /// of the connection's login. With it, a viewer token.
+    Renew {
+        id: u32,
+        token: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room: Option<RoomId>,
+    }
     /// Stop viewing a room. Requires level 4.
     Unsubscribe { id: u32, room: RoomId }
     /// Replace the list of rooms on this connection's screen (at most 32). From now on it receives typing and counts only for these rooms,
@@ -355,11 +359,11 @@ pub enum ClientEvent {
     Unsubscribe(Unsubscribe),
     Show(Show),
     Messages(Messages),
+    Renew(Renew),
 }
 
 impl ClientEvent {
     /// Splits a room request, which produces at most one event in the room's sequence. Returns any other frame unchanged.
-    #[doc(hidden)]
     #[allow(clippy::result_large_err, reason = "boxing the frame would allocate for every other request")]
     pub fn into_room_request(self) -> Result<(RequestHeader, RoomCommand), Self> {
         Ok(match self {

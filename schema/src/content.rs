@@ -69,7 +69,7 @@ struct Packed {
     msgpack: Bytes,
     /// Built by the first call of `fields`.
     tree: OnceLock<Map<String, Value>>,
-    /// Belongs to the message, not to its data: see `compat::silent`.
+    /// Belongs to the message, not to its data: see `silent`.
     is_silent: bool,
 }
 
@@ -91,7 +91,6 @@ impl Custom {
     }
 
     /// Unlike `fields`, this leaves no tree in memory.
-    #[doc(hidden)]
     pub fn field(&self, name: &str) -> Option<Value> {
         memchr::memmem::find(&self.0.msgpack, name.as_bytes())?;
         self.unpack().remove(name)

@@ -9,8 +9,6 @@ use crate::ciphertext::Ciphertext;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::{Cmid, RoomId, UserId};
 
-pub use crate::compat::aliases::event::*;
-
 /// An entry in a room's ordered history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
@@ -20,7 +18,7 @@ pub struct Event {
     pub seq: u64,
     /// Number of messages in the room up to and including this event.
     pub ordinal: u64,
-    /// Unix time in milliseconds. It increases within a room, except when a wrong server clock is corrected.
+    /// Unix time in milliseconds. It never falls within a room, except when a wrong server clock is corrected. Events can share a time.
     pub at: u64,
     /// The author of the event.
     pub user: UserId,
@@ -38,7 +36,13 @@ pub enum EventBody {
     /// A message was posted.
     Message(Message),
     /// The text of the message at `target` was replaced.
-    Edit { target: u64, text: String },
+    Edit {
+        target: u64,
+        text: String,
+        /// Whether the message is silent, so that the new text mentions nobody.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        silent: bool,
+    },
     /// The message at `target` was deleted. Only moderators can give a `reason`.
     Delete {
         target: u64,

@@ -58,7 +58,7 @@ impl RoomFold {
                 entry.user = event.user;
                 entry.text = Some(message.text.clone());
             }
-            EventBody::Edit { target, text } => {
+            EventBody::Edit { target, text, .. } => {
                 let entry = self.messages.entry(*target).or_default();
                 if !entry.deleted {
                     entry.text = Some(text.clone());

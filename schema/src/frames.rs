@@ -40,7 +40,6 @@ pub enum ExtraServerEvent {
 }
 
 /// The `reconnect` frame with the fields that its released type lacks. `ServerEvent` decodes it without them.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ReconnectFrame {
@@ -49,7 +48,6 @@ pub enum ReconnectFrame {
 
 server_events! {
     /// Close the connection and reconnect after this delay.
-    #[doc(hidden)]
     ReconnectTo {
         delay_ms: u32,
         /// The origin of a node that has room. Try it first if it is configured or was in `ready.nodes`, and otherwise ignore it.
@@ -137,7 +135,6 @@ server_events! {
 
 impl ViewerSnapshot {
     /// The `subscribed` frame with the same position and access, but without settings, events and authors.
-    #[doc(hidden)]
     pub fn header(&self) -> Subscribed {
         let Self { room, installation, heartbeat_ms, access, viewers, head, ordinal, start, from, .. } = *self;
         Subscribed {

@@ -134,12 +134,10 @@ impl Cmid {
     }
 
     /// Marks the id of an edit that removes the message's earlier text. The UUID version stays the same.
-    #[doc(hidden)]
     pub fn into_redaction(self) -> Self {
         self.with_prefix(&Self::REDACTION_PREFIX)
     }
 
-    #[doc(hidden)]
     pub fn is_redaction(&self) -> bool {
         self.as_bytes().starts_with(&Self::REDACTION_PREFIX)
     }
@@ -203,7 +201,6 @@ impl RoomId {
 }
 
 /// Whether the ID has the form of a canary's user or room: timestamp 0. No account has it, but a client can choose it for a room.
-#[doc(hidden)]
 pub fn is_canary_id(id: Uuid) -> bool {
     id.as_bytes()[..6] == [0; 6]
 }

@@ -3,7 +3,6 @@
 
 use crate::client::RoomCommand;
 use crate::event::{Message, Origin};
-use crate::level::Capability;
 use crate::{Event, EventBody, RoomSettings, UserId, limits};
 
 /// The wire name and protocol level of each event kind above level 1. The golden tests compare it with `protocol_level`.
@@ -92,6 +91,10 @@ impl Event {
         self.origin().map_or(self.at, |origin| origin.at)
     }
 
+    pub fn is_silent_message(&self) -> bool {
+        matches!(&self.body, EventBody::Message(message) if message.is_silent())
+    }
+
     /// Whether this is an edit that an import made.
     pub fn is_imported_edit(&self) -> bool {
         matches!(self.body, EventBody::Edit { .. }) && self.user == UserId::SYSTEM && self.cmid.is_imported()
@@ -144,38 +147,6 @@ impl Event {
 }
 
 impl RoomCommand {
-    /// What the cluster needs for this command. The patterns name every field, because an older node would drop a new one.
-    #[doc(hidden)]
-    pub fn capability(&self) -> Capability {
-        match self {
-            Self::PostMessage(message) if message.is_silent() => Capability::OwnedReceipts,
-            Self::Post { text: _, reply: _, origin: _ }
-            | Self::Edit { target: _, text: _ }
-            | Self::Delete { target: _, reason: _ }
-            | Self::React { target: _, emoji: _, on: _ }
-            | Self::Pin { target: _, on: _ }
-            | Self::Join
-            | Self::Leave
-            | Self::Invite { user: _ }
-            | Self::Kick { user: _ }
-            | Self::Role { user: _, role: _ }
-            | Self::Create { kind: _, settings: _, members: _ }
-            | Self::Settings { settings: _ } => Capability::Chat,
-            Self::DeleteRoom
-            | Self::PostMessage(_)
-            | Self::EnableEncryption
-            | Self::AnnounceDevices { user: _ }
-            | Self::EditEncrypted { target: _, encrypted: _ } => Capability::Workspaces,
-            Self::EditCustom { target: _, custom: _ }
-            | Self::UpdateSettings(_)
-            | Self::SetAccess(_)
-            | Self::ImportEdit { target: _, text: _, as_of: _ }
-            | Self::ImportReaction { target: _, emoji: _, on: _ }
-            | Self::ExpireMessage { target: _, as_of: _ }
-            | Self::DropHistory { through: _, ordinal: _ } => Capability::Applications,
-        }
-    }
-
     /// The bytes that the command counts for while it is queued: at least the size of the event it produces.
     pub fn size_bound(&self) -> usize {
         const ENVELOPE: usize = 384;
@@ -223,7 +194,7 @@ impl RoomCommand {
             Self::Post { text, reply, .. } => matches!(body, EventBody::Message(m) if m.text == *text && m.reply == *reply),
             Self::PostMessage(message) => matches!(body, EventBody::Message(m) if *m == **message),
             Self::Edit { target, text } | Self::ImportEdit { target, text, .. } => {
-                matches!(body, EventBody::Edit { target: t, text: x } if t == target && x == text)
+                matches!(body, EventBody::Edit { target: t, text: x, .. } if t == target && x == text)
             }
             Self::EditCustom { target, custom } => {
                 matches!(body, EventBody::EditCustom { target: t, custom: c } if t == target && c == custom)

@@ -1,4 +1,4 @@
-//! Feature levels, and the table of capabilities: which stored and peer-to-peer formats each release understands.
+//! Feature levels, and capabilities: which stored and peer-to-peer formats each release understands.
 
 use std::fmt;
 
@@ -14,14 +14,8 @@ const RELEASE_SUFFIX: &str = "+level.";
 impl FeatureLevel {
     /// Nodes that advertise no level.
     pub const BASE: Self = Self(0);
-    /// Workspace-wide authorisation, the system principal, channel deletion, the change feed and durable jobs.
-    pub const WORKSPACES: Self = Self(1);
-    /// Open rooms, and receipts that go only to the authors they concern.
-    pub const OPEN_ROOMS: Self = Self(2);
-    /// Tables that spread features' writes over the cluster, and history that retention can drop.
-    pub const SCALABLE_FEATURES: Self = Self(2);
-    /// Tenants, edits of custom data, system messages and streamed answers from bots.
-    pub const APPLICATIONS: Self = Self(2);
+    /// The first level that an encrypted store needs.
+    pub const ENCRYPTION: Self = Self(1);
     /// The highest level that this build supports.
     pub const CURRENT: Self = Capability::CURRENT.level();
 
@@ -46,76 +40,46 @@ impl fmt::Display for FeatureLevel {
 }
 
 /// What a release added. `Ring::supports` says whether a cluster may use it, and [`Self::is_in`] whether one node has it.
-#[doc(hidden)]
+///
+/// A node runs beside the previous release only, so earlier releases have no variant. The value is the release's feature level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Capability {
-    /// Rooms, messages and members.
-    Chat,
-    /// Workspace-wide authorisation, the change feed, durable jobs and encryption.
-    Workspaces,
-    /// Open rooms, tenants, custom data and history that retention can drop.
-    Applications,
-    /// Tenant suspension, room types, account recovery, halted journals and batched peer messages.
-    AccessRules,
-    /// Nodes report their release to each other, and the data refuses every release that would ignore its access rules.
-    ReleaseCheck,
-    /// A room's owner stores read receipts, a reattachment returns the user's markers and drafts, and messages can be silent.
-    OwnedReceipts,
+    /// Release 0.6.0.
+    OwnedReceipts = 4,
+    /// Release 0.7.0.
+    SafeDefaults = 5,
 }
 
-struct Row {
-    capability: Capability,
-    level: u16,
-    /// The version that the release advertises. It tells releases of one level apart.
-    version: [u32; 3],
-    /// The stored kinds that the release added, by their names in `tests/release/stored_kinds.rs`. The release fixtures list those up
-    /// to 0.5.0.
-    stores: &'static [&'static str],
-}
-
-/// One row per release, oldest first.
-const CAPABILITIES: [Row; 6] = [
-    Row { capability: Capability::Chat, level: 0, version: [0, 0, 0], stores: &[] },
-    // Release 0.2.0 advertises the version 0.1.0.
-    Row { capability: Capability::Workspaces, level: 1, version: [0, 1, 0], stores: &[] },
-    Row { capability: Capability::Applications, level: 2, version: [0, 3, 0], stores: &[] },
-    Row { capability: Capability::AccessRules, level: 2, version: [0, 4, 0], stores: &[] },
-    Row { capability: Capability::ReleaseCheck, level: 3, version: [0, 5, 0], stores: &[] },
-    Row {
-        capability: Capability::OwnedReceipts,
-        level: 4,
-        version: [0, 6, 0],
-        stores: &["record owned_page", "record owned_shard", "type OwnedPage", "type OwnedShard", "event message_silent"],
-    },
+/// The stored kinds that this release adds, by their names in `tests/release/stored_kinds.rs`.
+pub const NEW_STORED_KINDS: &[&str] = &[
+    "queue locations",
+    "record location_backfill",
+    "record restored_accounts",
+    "type LocationBackfill",
+    "event edit_silent",
+    "record inbox_row_event",
+    "record login_from_provider",
+    "record notify_account_issuers",
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].
-#[doc(hidden)]
-pub const OUTDATED_NODE: &str = "the cluster has a node of a release before 0.5.0, which this release cannot run beside; \
-    upgrade every node to 0.5.0 first, or stop all nodes and upgrade them together";
+pub const OUTDATED_NODE: &str = "the cluster has a node of a release before 0.6.0, which this release cannot run beside; \
+    upgrade every node to 0.6.0 first, or stop all nodes and upgrade them together";
 
 impl Capability {
     /// What this release adds.
-    pub const CURRENT: Self = CAPABILITIES[CAPABILITIES.len() - 1].capability;
-    /// What the previous release added. A node runs beside no older one, so this and all earlier capabilities need no check.
-    pub const PREVIOUS: Self = CAPABILITIES[CAPABILITIES.len() - 2].capability;
+    pub const CURRENT: Self = Self::SafeDefaults;
+    /// What the previous release added. A node runs beside no older one, so this capability needs no check.
+    pub const PREVIOUS: Self = Self::OwnedReceipts;
 
     /// The feature level from which a cluster may use the capability.
     pub const fn level(self) -> FeatureLevel {
-        FeatureLevel(CAPABILITIES[self as usize].level)
-    }
-
-    pub const fn stored_kinds(self) -> &'static [&'static str] {
-        CAPABILITIES[self as usize].stores
+        FeatureLevel(self as u16)
     }
 
     /// Whether a node that advertises `release` has the capability.
     pub fn is_in(self, release: &str) -> bool {
-        let (version, level) = FeatureLevel::of_release(release);
-        let mut numbers = version.split(['.', '-']).map(|number| number.parse().unwrap_or(0));
-        let version: [u32; 3] = std::array::from_fn(|_| numbers.next().unwrap_or(0));
-        let row = &CAPABILITIES[self as usize];
-        (level.0, version) >= (row.level, row.version)
+        FeatureLevel::of_release(release).1 >= self.level()
     }
 }
 
@@ -124,25 +88,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_release_has_its_own_and_all_earlier_capabilities() {
-        let releases =
-            ["0.1.0", "0.1.0+level.1", "0.3.0+level.2", "0.4.0+level.2", "0.5.0+level.3", "0.6.0+level.4", "0.10.0-rc.1+level.4"];
-        for (position, release) in releases.into_iter().enumerate() {
-            for (index, row) in CAPABILITIES.iter().enumerate() {
-                assert_eq!(row.capability as usize, index);
-                assert_eq!(row.capability.is_in(release), index <= position, "{:?} in {release}", row.capability);
-            }
+    fn a_release_has_the_capabilities_up_to_its_level() {
+        let capabilities = |release| [Capability::PREVIOUS, Capability::CURRENT].map(|capability| capability.is_in(release));
+        for outdated in ["", "0.1.0", "0.4.0+level.2", "0.5.0+level.3"] {
+            assert_eq!(capabilities(outdated), [false, false], "{outdated}");
         }
-        assert!(!Capability::Workspaces.is_in(""));
+        assert_eq!(capabilities("0.6.0+level.4"), [true, false]);
+        assert_eq!(capabilities("0.7.0-rc.1+level.5"), [true, true]);
     }
 
     #[test]
-    fn this_release_has_a_row_and_a_level_of_its_own() {
-        let [major, minor, _] = CAPABILITIES[Capability::CURRENT as usize].version;
-        assert!(env!("CARGO_PKG_VERSION").starts_with(&format!("{major}.{minor}.")), "add this release to CAPABILITIES");
-        assert!(Capability::CURRENT.level() > Capability::PREVIOUS.level());
-        let [major, minor, _] = CAPABILITIES[Capability::PREVIOUS as usize].version;
-        assert_eq!(OUTDATED_NODE.matches(&format!("{major}.{minor}.0")).count(), 2);
+    fn this_release_has_a_level_of_its_own() {
+        let release = (env!("CARGO_PKG_VERSION_MINOR"), FeatureLevel::CURRENT.0);
+        assert_eq!(release, ("7", 5), "give the new release a capability, and name the previous one in OUTDATED_NODE");
+        assert_eq!(Capability::CURRENT.level().0, Capability::PREVIOUS.level().0 + 1);
     }
 
     #[test]

@@ -6,18 +6,14 @@ pub mod block;
 pub mod ciphertext;
 pub mod client;
 pub mod code;
-mod compat;
 pub mod content;
 pub mod cql;
-#[doc(hidden)]
 pub mod draft;
 pub mod emoji;
 pub mod event;
 pub mod fate;
 pub mod fold;
-#[doc(hidden)]
 pub mod frames;
-#[doc(hidden)]
 pub mod future;
 pub mod hash;
 pub mod id;
@@ -27,14 +23,14 @@ pub mod limits;
 pub mod mention;
 pub mod peer;
 pub mod placeholder;
+mod reason_text;
 pub mod record;
 pub mod refusal;
 pub mod rest;
-#[doc(hidden)]
 pub mod resume;
 pub mod routes;
 pub mod server;
-#[doc(hidden)]
+mod silent;
 pub mod timing;
 pub mod viewer;
 pub mod wire;

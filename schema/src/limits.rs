@@ -18,10 +18,8 @@ pub const TEXT_REACTIONS_MAX: usize = 50;
 /// Room names and display names, in Unicode code points.
 pub const NAME_CHARS_MAX: usize = 80;
 pub const TOPIC_CHARS_MAX: usize = 500;
-/// The kind of a signal. Up to release 0.2.0, also a room name.
+/// The kind of a signal.
 pub const NAME_BYTES_MAX: usize = 80;
-/// A topic up to release 0.2.0.
-pub const TOPIC_BYTES_MAX: usize = 500;
 pub const USERNAME_BYTES_MAX: usize = 32;
 pub const PASSWORD_BYTES_MIN: usize = 8;
 pub const PASSWORD_BYTES_MAX: usize = 256;
@@ -37,8 +35,8 @@ pub const SUBSCRIPTIONS_MAX: usize = 100;
 pub const RECEIPT_MEMBERS_MAX: u32 = 100;
 /// The rooms that one connection receives. The IDs of that many rooms fit one frame between nodes, as presence requires.
 pub const CONNECTED_ROOMS_MAX: usize = 55_000;
-/// An unread count examines this many of a room's newest events.
-pub const UNREAD_EVENTS_MAX: u64 = 200;
+/// An unread count is exact below this number, which itself means "this many or more".
+pub const UNREAD_MAX: u64 = 1_000;
 pub const PAGE_MAX: usize = 200;
 pub const PAGE_DEFAULT: usize = 50;
 /// Limits on the replay after `hello`: events per room, events in total and bytes in total.

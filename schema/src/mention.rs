@@ -20,12 +20,13 @@ pub struct Mentions {
 
 impl Mentions {
     /// `None` unless the event is a message or an edit with a mention. Imported messages never mention the channel, and
-    /// silent ones nobody.
+    /// silent ones and their edits nobody.
     pub fn of(event: &Event) -> Option<Self> {
         let (seq, text, is_imported) = match &event.body {
             EventBody::Message(message) if message.is_silent() => return None,
             EventBody::Message(message) => (event.seq, &message.text, message.origin.is_some()),
-            EventBody::Edit { target, text } => (*target, text, event.is_imported_edit()),
+            EventBody::Edit { silent: true, .. } => return None,
+            EventBody::Edit { target, text, .. } => (*target, text, event.is_imported_edit()),
             EventBody::Created { .. }
             | EventBody::Delete { .. }
             | EventBody::React { .. }

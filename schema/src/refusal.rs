@@ -52,41 +52,24 @@ pub enum Reason {
     ModerationRule,
     NotPermitted,
     NotAContact,
-    #[doc(hidden)]
     Suspended,
-    #[doc(hidden)]
     OverBudget,
-    #[doc(hidden)]
     HookRejected,
-    #[doc(hidden)]
     BlockedLinkCreator,
-    #[doc(hidden)]
     TooManyRooms,
-    #[doc(hidden)]
     TargetTooManyRooms,
-    #[doc(hidden)]
     TargetTooManyRequests,
-    #[doc(hidden)]
     TargetDeclined,
-    #[doc(hidden)]
     IdentitySuspended,
-    #[doc(hidden)]
     IdentityHasAccount,
-    #[doc(hidden)]
     AmbiguousClaim,
-    #[doc(hidden)]
     CallEnded,
-    #[doc(hidden)]
     CallFull,
-    #[doc(hidden)]
     CallNeedsLivekit,
-    #[doc(hidden)]
     MediaServerUnavailable,
-    #[doc(hidden)]
     RecipientsChanged,
-    #[doc(hidden)]
     RecipientsAhead,
-    #[doc(hidden)]
+    DeviceRemoved,
     UpgradePending,
 }
 
@@ -94,9 +77,7 @@ impl Reason {
     pub const RULE_MESSAGE: &'static str = "blocked by a moderation rule";
     pub const NOT_PERMITTED_MESSAGE: &'static str = "your application does not permit this";
     pub const NOT_A_CONTACT_MESSAGE: &'static str = "this user is not in your workspace";
-    #[doc(hidden)]
     pub const SUSPENDED_MESSAGE: &'static str = "this tenant is suspended";
-    #[doc(hidden)]
     pub const ALL: &'static [Self] = &[
         Self::Banned,
         Self::TimedOut,
@@ -124,22 +105,22 @@ impl Reason {
         Self::MediaServerUnavailable,
         Self::RecipientsChanged,
         Self::RecipientsAhead,
+        Self::DeviceRemoved,
         Self::UpgradePending,
     ];
 
-    #[doc(hidden)]
     pub const fn code(self) -> ErrorCode {
         match self {
             Self::CallEnded => ErrorCode::NotFound,
             Self::MediaServerUnavailable | Self::UpgradePending => ErrorCode::Unavailable,
             Self::RecipientsChanged => ErrorCode::OutOfOrder,
             Self::RecipientsAhead => ErrorCode::BadRequest,
+            Self::DeviceRemoved => ErrorCode::LoginRevoked,
             _ => ErrorCode::Forbidden,
         }
     }
 
     /// Released clients and nodes recognise an error by this text, so it must not change. Details may follow after a colon.
-    #[doc(hidden)]
     pub const fn message(self) -> &'static str {
         match self {
             Self::Banned => "you are banned",
@@ -173,17 +154,16 @@ impl Reason {
             Self::MediaServerUnavailable => "the media server is unavailable: retry, or ask an administrator to check LiveKit",
             Self::RecipientsChanged => "field `encrypted.recipients_at`: members or devices have changed; encrypt again",
             Self::RecipientsAhead => "field `encrypted.recipients_at`: exceeds the room's head",
+            Self::DeviceRemoved => "this device was removed from the account; sign in again",
             Self::UpgradePending => "this feature is unavailable until every node of the cluster is upgraded",
         }
     }
 
-    #[doc(hidden)]
     pub fn message_with_wait(self, seconds: u64) -> String {
         format!("{}: wait {seconds} s", self.message())
     }
 
     /// `None` if no restriction is the cause.
-    #[doc(hidden)]
     pub fn of_denial(denial: Denial) -> Option<Self> {
         match denial {
             Denial::NotFound | Denial::Archived | Denial::Role => None,
@@ -204,7 +184,6 @@ pub(crate) fn known_reason<'de, D: Deserializer<'de>>(deserializer: D) -> Result
 }
 
 /// Why a request failed. Unlike [`Refusal`] it is not released, so whatever an error must newly carry becomes a field here.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestError {
     pub code: ErrorCode,

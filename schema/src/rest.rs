@@ -61,7 +61,6 @@ mod tenants;
 mod transfer;
 mod workspaces;
 
-pub use crate::compat::aliases::rest::*;
 pub use accounts::*;
 pub use assistant::*;
 pub use audience::*;
@@ -81,11 +80,8 @@ pub use notify::*;
 pub use people::*;
 pub use previews::*;
 pub use privacy::*;
-#[doc(hidden)]
 pub use profile_reports::*;
-#[doc(hidden)]
 pub use recovery::*;
-#[doc(hidden)]
 pub use room_types::*;
 pub use rules::*;
 pub use search::*;

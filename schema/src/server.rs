@@ -43,6 +43,7 @@ pub enum ServerEvent {
     Viewers(Viewers),
     Messages(MessagePage),
     ReadCounts(ReadCounts),
+    TokenExpiring(TokenExpiring),
 }
 
 macro_rules! server_events {
@@ -97,8 +98,7 @@ server_events! {
         at: u64,
         read_seq: u64,
         read_ordinal: u64,
-        /// Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
-        /// newest 200 events, and can be too high otherwise.
+        /// Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more. Only REST responses have it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         unread: Option<u64>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -188,6 +188,12 @@ server_events! {
     Reconnect { delay_ms: u32 }
     /// The response to `ping`.
     Pong { id: u32 }
+    /// The connection will close unless you send `renew`. With `room`, it is that subscription's viewer token that expires.
+    TokenExpiring {
+        expires_in_ms: u32,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room: Option<RoomId>,
+    }
     /// The response to `rpc`. `data` is JSON text.
     RpcResponse { id: u32, data: String }
 }

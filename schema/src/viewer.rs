@@ -8,18 +8,14 @@ use crate::id::{ConnectionId, InstallationId, RoomId, UserId};
 use crate::server::{Signal, server_events};
 
 /// The `rpc` service that takes floating reactions, and the kind of the signal that carries their sums.
-#[doc(hidden)]
 pub const FLOATING_REACTIONS: &str = "floating_reactions";
 /// The kinds of an application's signals start with this. Clients trust the system user's other kinds, such as those of calls.
-#[doc(hidden)]
 pub const APP_SIGNAL_PREFIX: &str = "app.";
 
 /// As the `except` of a signal for an I/O worker, it excludes every viewer. No connection has this ID.
-#[doc(hidden)]
 pub const ALL_VIEWERS: ConnectionId = ConnectionId { lot: u16::MAX, generation: u16::MAX, index: u32::MAX };
 
 /// Whether viewers get the signal, provided that the room's access was saved by a release that sends them any.
-#[doc(hidden)]
 pub fn is_for_viewers(signal: &Signal) -> bool {
     signal.user == UserId::SYSTEM && (signal.kind.starts_with(APP_SIGNAL_PREFIX) || signal.kind == FLOATING_REACTIONS)
 }

@@ -68,7 +68,6 @@ impl Expression {
 
     /// The input as pasted text, where that finds more, and last this expression. A message is a result if it matches any of them.
     /// Each has its own filters.
-    #[doc(hidden)]
     pub fn interpretations(&self) -> impl Iterator<Item = &Self> {
         self.verbatim.iter().chain([self])
     }

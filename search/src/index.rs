@@ -110,13 +110,11 @@ impl Index {
     }
 
     /// The buffer, and what the writer needs to commit it.
-    #[doc(hidden)]
     pub fn memory_bytes(&self) -> usize {
         self.buffer.lock().bytes * (1 + WRITER_BYTES_PER_BYTE)
     }
 
     /// Makes commits smaller and more frequent, so that [`Self::memory_bytes`] stays within the limit.
-    #[doc(hidden)]
     pub fn set_memory_limit(&self, bytes: usize) {
         self.buffer.lock().memory_limit = Some(bytes);
     }

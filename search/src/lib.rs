@@ -35,7 +35,6 @@ pub use embedded::{Embedded, count_terms};
 pub use expression::Expression;
 pub use filter::Filter;
 pub use index::{Backend, Index};
-#[doc(hidden)]
 pub use opensearch::Refused;
 pub use opensearch::{IndexPolicy, OpenSearch, OpenSearchConfig};
 pub use query::{Phrase, Query};

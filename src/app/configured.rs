@@ -43,7 +43,7 @@ pub fn origins(config: &Config) -> anyhow::Result<Origins> {
 }
 
 pub fn worker_count(config: &Config) -> u16 {
-    match config.edge.lots {
+    match config.edge.io_workers {
         0 => std::thread::available_parallelism().map_or(1, |cores| cores.get().min(64) as u16),
         count => count.min(1_024) as u16,
     }

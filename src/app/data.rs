@@ -26,8 +26,6 @@ use crate::backup::{Backup, Backups};
 use crate::config::{self, Additions, Backend, Config};
 use crate::telemetry::health::{Check, Health};
 
-pub use crate::compat::aliases::app_data::*;
-
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub struct Opened {
@@ -39,8 +37,6 @@ pub struct Opened {
     pub backup: Backup,
     /// The store's health check.
     pub check: Check,
-    /// Warnings about store settings that could lose data.
-    pub findings: Vec<String>,
     /// Held while the node runs, if the store does not lock the data directory itself.
     pub lock: Option<Lock>,
     /// Set if the data is encrypted at rest. `journal` and `records` already apply them.
@@ -230,18 +226,7 @@ pub async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Res
         let check = check_of(&store);
         let installation = data.id;
         let slots = data.slots;
-        Ok(Opened {
-            journal: store.clone(),
-            records: store,
-            installation,
-            slots,
-            backup,
-            check,
-            findings: Vec::new(),
-            lock: None,
-            keys: None,
-        }
-        .with_keys(keys))
+        Ok(Opened { journal: store.clone(), records: store, installation, slots, backup, check, lock: None, keys: None }.with_keys(keys))
     })
     .await
 }
@@ -266,16 +251,16 @@ async fn remote(config: &Config, new_slots: u16) -> anyhow::Result<Opened> {
     Ok(shared(store, data, Remote::check, no_backup, lock).with_keys(keys))
 }
 
+/// `health` is given only for a node that will serve. Offline commands must also work on a database that such a node refuses.
 async fn cql(config: &Config, new_slots: u16, health: Option<&Health>) -> anyhow::Result<Opened> {
     let lock = lock_data_dir(&config.node.data_dir)?;
     let store = Arc::new(Cql::open(&config.cql.settings(config.store.call_ms)).await?);
-    binding::admit(store.clone(), config).await?;
     if let Some(health) = health {
-        let written = Arc::downgrade(&store);
-        health.note_while("writes", move || written.upgrade().map_or(Ok(()), |store| store.check_writes()));
+        store.require_durable()?;
+        watch_database(&store, health);
     }
-    let findings = store.findings().to_vec();
-    findings.iter().for_each(|finding| tracing::warn!("{finding}"));
+    binding::admit(store.clone(), config).await?;
+    store.findings().iter().for_each(|finding| tracing::warn!("{finding}"));
     let keys = unlock(&*store, config).await?;
     let data = installation(&*store, config, new_slots).await?;
     let source = store.clone();
@@ -284,7 +269,17 @@ async fn cql(config: &Config, new_slots: u16, health: Option<&Health>) -> anyhow
         let source = source.clone();
         Box::pin(async move { source.backup(to, slots).await })
     });
-    Ok(Opened { findings, ..shared(store, data, Cql::check, backup, lock) }.with_keys(keys))
+    Ok(shared(store, data, Cql::check, backup, lock).with_keys(keys))
+}
+
+fn watch_database(store: &Arc<Cql>, health: &Health) {
+    let written = Arc::downgrade(store);
+    health.note_while("writes", move || written.upgrade().map_or(Ok(()), |store| store.check_writes()));
+    let inspected = Arc::downgrade(store);
+    health.note_while("database", move || {
+        let findings = inspected.upgrade().map(|store| store.findings()).unwrap_or_default();
+        if findings.is_empty() { Ok(()) } else { Err(findings.join(". ")) }
+    });
 }
 
 /// Builds `Opened` for a store that other nodes also use.
@@ -303,7 +298,6 @@ fn shared<S: Journal + Records>(
         slots: data.slots,
         backup,
         check: Box::new(move || check(&checked)),
-        findings: Vec::new(),
         lock: Some(lock),
         keys: None,
     }

@@ -5,6 +5,7 @@
 
 mod backlog;
 mod hellos;
+mod renew;
 mod resume;
 mod viewers;
 
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::error::Refused;
-use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
+use actors::worker_queue::{EncodedEvent, Lease, WorkerCommand, WorkerQueue};
 use actors::{ConnectRequest, Destination, Node, PageQuery, Submission};
 use features::webhooks::Gate;
 use hubbub_http::{Demand, Services, WorkLimits};
@@ -30,7 +31,8 @@ use tokio::sync::Semaphore;
 
 use self::hellos::{HelloQueue, Missed, Place};
 use crate::app::active::ActiveUserTracker;
-use crate::auth::{Auth, Identity};
+use crate::auth::issuer::JwtIssuers;
+use crate::auth::{Access, Auth, Identity};
 use crate::config::limits::Limits;
 use crate::edge::{Users, WorkerEvent, WorkerEventSink};
 use crate::telemetry::logs::LogContext;
@@ -54,6 +56,7 @@ struct Dispatcher {
     streams: Arc<features::streams::Streams>,
     viewers: Arc<features::viewers::Viewers>,
     auth: Auth,
+    jwt_issuers: Arc<JwtIssuers>,
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
     runtime: Handle,
@@ -93,6 +96,7 @@ pub fn event_sink(
         streams: services.streams.clone(),
         viewers: services.viewers.clone(),
         auth,
+        jwt_issuers: services.jwt_issuers.clone(),
         active,
         queues,
         runtime,
@@ -178,13 +182,9 @@ impl Dispatcher {
                 other => self.node.handle_client_event(user, connection, other),
             },
             WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),
-            WorkerEvent::Closed { connection, user } => {
-                self.viewers.tokens.forget(connection);
-                match user {
-                    Some(user) => self.node.detach(user, connection),
-                    None => self.hellos.remove(connection),
-                }
-            }
+            WorkerEvent::Renew { connection, user, request } => self.handle_renew(connection, user, request),
+            WorkerEvent::Closed { connection, user: Some(user) } => self.node.detach(user, connection),
+            WorkerEvent::Closed { connection, user: None } => self.hellos.remove(connection),
             WorkerEvent::Viewer(event) => self.dispatch_viewer_event(event),
         }
     }
@@ -216,12 +216,15 @@ impl Dispatcher {
 
     async fn sync(&self, connection: ConnectionId, hello: Hello, mut place: Place) -> Result<(), Refusal> {
         let Hello { token, ticket, device: _, resume } = hello;
-        let identity = match (token, ticket) {
+        let access = match (token, ticket) {
             (Some(token), None) => self.auth.check_hello_token(&token).await,
             (None, Some(ticket)) => self.auth.check_ticket(&ticket).await,
             _ => Err(ErrorCode::BadRequest),
         };
-        let Identity { user, login, device } = identity.map_err(|code| Refusal::new(0, code))?;
+        let Access { identity: Identity { user, login, device }, lease } = access.map_err(|code| Refusal::new(0, code))?;
+        if lease != Lease::default() {
+            self.queue_for(connection).push(WorkerCommand::Lease { connection, room: None, lease });
+        }
         let mut sync = pin!(self.node.attach(ConnectRequest { user, device, login, connection, resume }));
         tokio::select! {
             biased;

@@ -1,39 +1,21 @@
-//! Includes the content of the file storage in store copies and scans, and in backups made through the library.
+//! Includes the content of the file storage in store copies and scans.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
 use features::files::{Storage, absent_files, encrypt_files, is_archive, require_own_plaintext, require_unshared};
 use schema::InstallationId;
 use schema::record::Table;
-use store::{BackupSummary, Records};
+use store::Records;
 use uuid::Uuid;
 
+use crate::backup::Progress;
 pub use crate::backup::storage::open_storage;
 use crate::backup::storage::{DIRECTORY, bulk_storage, existing_storage, open_directory, used_storage};
-use crate::backup::{Backup, Backups, Location, Progress, Request};
-pub use crate::compat::file_transfer::{restore, with_shared_files};
 use crate::config::Config;
 
 const INCOMPLETE: &str = "the copy is incomplete; run the same command again to resume";
-
-/// Adds the files to a backup of the store. Unlike [`Backups`] with records, it fails if one is deleted meanwhile.
-pub fn with_files(backup: Backup, config: &Config) -> Backup {
-    to_directory(Backups::new(backup, None, config))
-}
-
-pub(crate) fn to_directory(backups: Backups) -> Backup {
-    Arc::new(move |to: PathBuf| {
-        let backups = backups.clone();
-        Box::pin(async move {
-            let report = backups.create(&Request::new(Location::Path(to))).await;
-            let report = report.map_err(|error| error.downcast().unwrap_or_else(|error| store::Error::Unusable(format!("{error:#}"))))?;
-            Ok(BackupSummary { rows: report.rows, bytes: report.bytes })
-        })
-    })
-}
 
 /// The files that have a record in the backup.
 async fn recorded_files(backup: &Path) -> anyhow::Result<BTreeSet<Uuid>> {

@@ -14,7 +14,7 @@ mod operators;
 mod router;
 mod serve;
 pub(crate) mod service_checks;
-pub(crate) mod signup;
+mod setup_link;
 mod start;
 pub mod store_process;
 mod systemd;
@@ -39,12 +39,10 @@ use crate::config::Config;
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 
-pub use crate::compat::aliases::app::*;
-pub use crate::compat::app::{offline_handler, serve, start, upgraded_offline_handler};
 pub use address::bind;
 pub use configured::check;
 pub(crate) use serve::serve_with;
-pub(crate) use start::start_with;
+pub use start::start_with;
 
 /// A running node's handles and addresses.
 pub struct Running {
@@ -77,18 +75,18 @@ pub(crate) async fn offline_maintenance(config: &Config, has_transfers: bool) ->
 pub(crate) async fn transfer_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let files_key = opened.files_key();
     let handler = offline_handler_with(config, opened).await?;
-    let transfers = wiring::transfer::offline(config, features::Host::new(handler.node.clone()), handler.auth.clone(), files_key).await?;
+    let host = features::Host::new(handler.node.clone()).with_listing(config.listing());
+    let transfers = wiring::transfer::offline(config, host, handler.auth.clone(), files_key).await?;
     Ok(AdminHandler { transfers: Some(admin::transfer::Transfers::new(transfers)), ..handler })
 }
 
 /// Opens a handler for admin commands on offline data: a full node without listeners.
 pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let node = offline_node(config, &opened).await?;
-    let Opened { records, slots, backup, .. } = opened;
+    let Opened { records, slots, .. } = opened;
     let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;
     let observer = Observer::new(node.clone(), None);
-    let backup = file_transfer::with_files(backup, config);
-    Ok(AdminHandler { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })
+    Ok(AdminHandler { auth, records, node, group: None, observer, watch: None, transfers: None, slots })
 }
 
 /// Starts only the actors on offline data, which is enough to flush its journal.

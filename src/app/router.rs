@@ -8,7 +8,9 @@ use axum::Router;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::{StatusCode, header};
 use axum::routing::get;
+use features::tenants::Directory;
 use hubbub_http::{Services, WorkLimits};
+use schema::rest::DirectoryScope;
 
 use crate::app::active::ActiveUserTracker;
 use crate::auth::Auth;
@@ -47,7 +49,11 @@ pub fn router(
         }
         request
     };
-    Http::with_directory(auth.clone(), node.clone(), admit, settings, config.auth.directory)
+    let directory = match config.auth.directory {
+        Directory::Auto | Directory::All => DirectoryScope::All,
+        Directory::Workspace => DirectoryScope::Workspace,
+    };
+    Http::with_directory(auth.clone(), node.clone(), admit, settings, directory)
         .with_features(services)
         .with_work_limits(work)
         .router()

@@ -1,13 +1,13 @@
 //! Runs a node until a signal arrives, then shuts it down gracefully: drains the connections and saves pending state.
 
 use std::io::{IsTerminal, Write};
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use actors::worker_queue::Drain;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::Running;
+use super::setup_link::local_url;
 use super::start::start_with;
 use crate::app::cluster::placement;
 use crate::app::cluster::scale::StatefulSet;
@@ -36,7 +36,7 @@ pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow
     let scheme = if config.listen.tls_cert.as_os_str().is_empty() { "http" } else { "https" };
     let node = running.member.ring().node().0;
     tracing::info!(node, address = %format!("{scheme}://{}", running.http), admin = %running.admin, "serving");
-    print_url(scheme, running.http);
+    print_url(&local_url(config, running.http));
     systemd::notify_ready();
     let member = running.member.clone();
     let stateful_set = StatefulSet::configured(additions);
@@ -74,11 +74,10 @@ fn drain_spread_ms(connections: u64, within_ms: u32) -> u32 {
 }
 
 /// Prints only on a terminal. Log collectors expect JSON lines, and the log already contains the URL.
-fn print_url(scheme: &str, address: SocketAddr) {
+fn print_url(url: &str) {
     let mut stdout = std::io::stdout();
     if stdout.is_terminal() {
-        let host = if address.ip().is_unspecified() { format!("localhost:{}", address.port()) } else { address.to_string() };
-        let _ = writeln!(stdout, "Hubbub is running at {scheme}://{host}");
+        let _ = writeln!(stdout, "Hubbub is running at {url}");
     }
 }
 

@@ -27,7 +27,7 @@ use super::configured::{self, certificates, limit_calls, origins, standalone_rea
 use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
 use super::wiring::{self, Wiring};
-use super::{Running, binding, cluster, dispatch, feature_level, file_transfer, operators, router, usage};
+use super::{Running, binding, cluster, dispatch, feature_level, operators, router, setup_link, usage};
 use crate::admin::canary::Canary;
 use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
@@ -58,7 +58,7 @@ struct Actors {
 }
 
 /// Starts a node and returns once it is serving.
-pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
+pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
     let config = &config.effective();
     let health = Health::default();
     let observer = ObserverCell::default();
@@ -88,8 +88,8 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let startup = Startup { config, health, store, records, ephemeral, cluster };
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?.with_signal_rate(additions.limits.user_signals_per_second);
     let actors = startup.start_actors(peers, prepared.queues(), additions).await?;
-    let host = features::Host::new(actors.node.clone());
-    let (features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues(), additions).await?;
+    let host = features::Host::new(actors.node.clone()).with_listing(config.listing());
+    let (mut features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues(), additions).await?;
     let Actors { node, active, engagement, .. } = actors;
 
     let work = hubbub_http::WorkLimits::new(config.limits.user_events_per_minute);
@@ -111,6 +111,7 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let membership = startup.cluster.member.membership().clone();
     features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));
     startup.start_balancing(&node, budget, &workers, additions);
+    features.spawn(Box::pin(setup_link::start(auth.clone(), config, http)).await);
     let serving = listener.clone();
     let socket = listen(socket, config.listen.http, "listen.http")?;
     features::task::spawn(async move { serving.serve(socket).await });
@@ -139,7 +140,6 @@ async fn open_store(config: &Config, additions: &Additions, health: &Health) -> 
     let mut store = data::until_writable(|| data::open_serving(config, additions, health)).await?;
     let records = limit_calls(config, &mut store);
     health.ready_while("store", std::mem::replace(&mut store.check, Box::new(|| Ok(()))));
-    store.findings.drain(..).for_each(|finding| health.note_while("database", move || Err(finding.clone())));
     Ok((store, records))
 }
 
@@ -188,12 +188,13 @@ impl Startup<'_> {
         let context = placement::cluster_context(member, peers, *alone);
         let initial_table = member.ring().table();
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
+        node.set_rpc_handlers_pending(true);
         node.reader().set_edit_history(additions.privacy.edit_history);
         if config.store.backend == Backend::Cql {
             node.set_append_gap_ms(additions.cql.append_gap_ms);
         }
         clock::compare_with_cluster(member.membership().clone(), node.clone());
-        let host = features::Host::new(node.clone());
+        let host = features::Host::new(node.clone()).with_listing(config.listing());
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
         // Other nodes forward posts as soon as the first slot is served.
         let tenants = features::tenants::Tenants::with_policy(host.clone(), config.user_policy());
@@ -247,6 +248,7 @@ impl Startup<'_> {
             engagement: actors.engagement.clone(),
         };
         let (services, auth) = wiring::start(&mut cx, core).await?;
+        actors.node.set_rpc_handlers_pending(false);
         cx.tasks.spawn(reporter.run().boxed());
         cx.tasks.spawn(crate::backup::status::publish(self.records.clone()).boxed());
         features::task::spawn(actors.active.clone().run(actors.node.clone()));
@@ -264,7 +266,6 @@ impl Startup<'_> {
             auth: auth.clone(),
             records: self.records.clone(),
             node: node.clone(),
-            backup: file_transfer::with_files(self.store.backup.clone(), config),
             group: Some(self.cluster.clone()),
             observer,
             watch: Some(sampler),

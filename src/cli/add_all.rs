@@ -92,7 +92,7 @@ impl Lines {
         if line.ends_with(b"\r") && self.reader.fill_buf()?.starts_with(b"\n") {
             self.reader.consume(1);
         }
-        String::from_utf8(line).context("not readable as text; save the file as UTF-8")
+        Ok(hubbub_credentials::decode_text(&line)?.into_owned())
     }
 
     /// Returns the next batch, and the error of the line after it. An empty batch without an error marks the end of the file.
@@ -115,7 +115,7 @@ impl Lines {
         if line.is_empty() {
             return Ok(None);
         }
-        let line = line.strip_prefix('\u{feff}').filter(|_| self.number == 1).unwrap_or(&line).trim();
+        let line = line.trim();
         if line.is_empty() {
             return Ok(Some(None));
         }
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn an_invalid_line_is_reported_and_earlier_lines_are_returned() {
-        for invalid in ["not a name", "{\"nam\": 1}", "\u{feff}ada"] {
+        for invalid in ["not a name", "{\"nam\": 1}"] {
             let (users, error) = Lines::new(Box::new(std::io::Cursor::new(format!("ada\n{invalid}\nbob\n")))).next_batch();
             assert_eq!(users.len(), 1);
             assert!(format!("{:#}", error.unwrap()).starts_with("line 2: "), "{invalid}");

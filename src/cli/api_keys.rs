@@ -20,7 +20,7 @@ pub enum ApiKeyCommand {
         #[arg(default_value = "backend")]
         name: String,
         /// Comma-separated: users, tokens, rooms, messages, webhooks, bots, moderation, privacy
-        #[arg(long, alias = "scope", value_delimiter = ',', value_parser = scope, default_value = "users,tokens,rooms,messages,webhooks,bots")]
+        #[arg(long, value_delimiter = ',', value_parser = scope, default_value = "users,tokens,rooms,messages,webhooks,bots")]
         #[arg(default_value_if("workspace", ArgPredicate::IsPresent, "users,tokens,rooms,messages"))]
         scopes: Vec<ApiScope>,
         /// Limit the key to one workspace, by id or external id. The default scopes then omit webhooks and bots

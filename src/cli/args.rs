@@ -432,7 +432,7 @@ pub fn user_admin_command(command: UserCommand) -> anyhow::Result<AdminCommand> 
 
 pub fn room_admin_command(command: RoomCommand) -> AdminCommand {
     match command {
-        RoomCommand::List => AdminCommand::ListRooms {},
+        RoomCommand::List => AdminCommand::ListRoomsPage { cursor: None },
         RoomCommand::Repair { .. } => unreachable!("a repair takes several commands"),
         RoomCommand::Create { name, owner, kind, topic, workspace, public, members } => {
             let kind = match kind {

@@ -9,7 +9,7 @@ use store::identity::StoreIdentity;
 
 use super::output;
 use crate::admin::client;
-use crate::app::binding::{self, claim, cluster_name, folder};
+use crate::app::binding::{self, claim, cluster_name, embedded, folder};
 use crate::app::data;
 use crate::config::{Backend, Config};
 
@@ -65,8 +65,10 @@ fn forget(config: &Config) -> anyhow::Result<(Value, String)> {
     let _lock = data::lock_data_dir(data_dir).context("stop the node first")?;
     let directory = crate::app::cluster::folder(data_dir);
     let had_offline_write = folder::forget_offline_write(data_dir)?;
+    let has_embedded_store = embedded::forget(data_dir)?;
     let Some(own) = folder::affiliation(&directory)? else {
-        let outcome = if had_offline_write { "it joins the configured store when it starts" } else { "nothing was changed" };
+        let outcome =
+            if had_offline_write || has_embedded_store { "it joins the configured store when it starts" } else { "nothing was changed" };
         return Ok((json!({ "previous_cluster": null }), format!("this node belongs to no store; {outcome}")));
     };
     folder::leave(&directory, own.cluster)?;

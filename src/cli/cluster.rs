@@ -42,7 +42,7 @@ pub enum ClusterCommand {
     /// Spread slots evenly over the nodes and set how many move concurrently
     Rebalance {
         /// Maximum concurrent slot moves; 0 pauses all moves until the next rebalance
-        #[arg(long = "max-moves", alias = "at-once", value_name = "N")]
+        #[arg(long = "max-moves", value_name = "N")]
         at_once: Option<u16>,
     },
     /// Remove a down or drained node and revoke its certificate; it can return only as a new node

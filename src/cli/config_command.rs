@@ -19,11 +19,6 @@ pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions
         return Ok(());
     };
     crate::app::check(&loaded.config)?;
-    if additions.is_signup_unset
-        && let Some(warning) = crate::app::signup::configuration_warning(&loaded.config).await
-    {
-        eprintln!("hubbub: {warning}");
-    }
     if !json {
         output::print(&format!("the configuration is valid; keys set: {}\n", loaded.sources.len()));
     }

@@ -76,7 +76,14 @@ impl AdminConnection {
                         client::display_path(data_dir)
                     )
                 };
+                let is_new = !data::store_dir(data_dir).exists();
                 let handler = app::offline_maintenance(config, has_transfers).boxed().await.with_context(starting)?;
+                if is_new {
+                    eprintln!(
+                        "hubbub: created a new data directory at {}; to use an existing one, set node.data_dir (HUBBUB_NODE_DATA_DIR)",
+                        client::display_path(data_dir)
+                    );
+                }
                 Ok(Self::Offline { handler: Box::new(handler), data_dir: data_dir.clone() })
             }
         }
@@ -143,11 +150,9 @@ fn is_read(command: &AdminCommand) -> bool {
         AdminCommand::ListUsers { .. }
             | AdminCommand::ErasureReceipt { .. }
             | AdminCommand::ApiKey(ApiKeyAdminCommand::List)
-            | AdminCommand::ListRooms {}
             | AdminCommand::ListRoomsPage { .. }
             | AdminCommand::Export { .. }
             | AdminCommand::ExportSaid { .. }
-            | AdminCommand::Backup { .. }
             | AdminCommand::CreateBackup(_)
             | AdminCommand::CheckFiles { .. }
             | AdminCommand::HealthNotes {}

@@ -43,9 +43,12 @@ pub struct ImportArgs {
     /// Download files and profile pictures that the export only links to
     #[arg(long)]
     fetch_files: bool,
-    /// Make all new channels private
+    /// Make all new channels private, even those that were public
     #[arg(long)]
     private: bool,
+    /// Make new channels public if the export does not say who could read them, as with Discord and JSON Lines
+    #[arg(long, conflicts_with = "private")]
+    public: bool,
     /// Report and skip invalid lines instead of stopping at the first
     #[arg(long)]
     skip_bad: bool,
@@ -54,9 +57,9 @@ pub struct ImportArgs {
 }
 
 pub async fn run(args: ImportArgs, config: &Config, json: bool) -> anyhow::Result<()> {
-    let ImportArgs { file, room, workspace, owner, map, dry_run, fetch_files, private, skip_bad, actions } = args;
+    let ImportArgs { file, room, workspace, owner, map, dry_run, fetch_files, private, public, skip_bad, actions } = args;
     let Some(file) = file else { return actions.run(config, json).await };
-    let options = Options { workspace, room, owner, map: map.join("\n"), dry_run, fetch_files, private, skip_bad };
+    let options = Options { workspace, room, owner, map: map.join("\n"), dry_run, fetch_files, private, public, skip_bad };
     let path = file.canonicalize().with_context(|| format!("cannot read {}", file.display()))?;
     ensure!(path.is_file() || path.is_dir(), "cannot read {}: not a file or folder", file.display());
     let connection = AdminConnection::open_for_transfers(config, DataPolicy::CreateIfMissing).await?;

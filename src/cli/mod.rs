@@ -27,6 +27,7 @@ mod plan;
 mod recovery;
 mod repair;
 mod restore;
+mod restore_ledgers;
 mod room_list;
 mod scan;
 mod schema;
@@ -154,7 +155,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         }
         Command::User { command: UserCommand::Delete { user, yes } } => {
             let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
-            let deleted = erasure::delete_user(&connection, user, yes, cli.json).await;
+            let deleted = erasure::delete_user(&connection, &loaded.config, user, yes, cli.json).await;
             return connection.close().await.and(deleted);
         }
         Command::User { command: command @ (UserCommand::Password { .. } | UserCommand::Disable { .. }) } => {

@@ -52,13 +52,11 @@ fn as_text(response: &AdminResponse, generated_password: Option<&str>) -> String
             let until = date(created.invite.expires_at);
             format!("code     {}\nlink     /?invite={}\nvalid for {uses} sign-ups until {until} UTC\n", created.code, created.code)
         }
-        AdminResponse::Rooms { rooms } | AdminResponse::RoomPage { rooms, .. } => lines(rooms.iter().map(room_line).collect()),
+        AdminResponse::RoomPage { rooms, .. } => lines(rooms.iter().map(room_line).collect()),
         AdminResponse::Room { room } => format!("{room}\n"),
-        AdminResponse::Imported(progress) => format!("imported {} lines into room {}\n", progress.lines, progress.room),
         AdminResponse::Exported(page) => format!("{} events of {}\n", page.events.len(), page.head),
         AdminResponse::Transfer(chunk) => format!("transfer {}\n", chunk.id),
         AdminResponse::Said { lines, head, .. } => format!("{} messages up to event {head}\n", lines.len()),
-        AdminResponse::Backup { to, rows, bytes } => format!("backed up {rows} rows ({bytes} bytes) to {}\n", to.display()),
         AdminResponse::BackupReport(report) => format!("backed up {} rows ({} bytes)\n", report.rows, report.bytes),
         AdminResponse::FilesChecked(check) => {
             format!("checked {} files ({} bytes); missing or damaged: {}\n", check.files, check.bytes, check.missing.len())

@@ -13,11 +13,12 @@ use store::embedded::{Restore, RestoreChanges};
 use store::outbound_pause;
 use uuid::Uuid;
 
-use super::{copy, erasure, output};
+use super::restore_ledgers::{AfterRestore, Ledgers};
+use super::{copy, output};
 use crate::admin::client;
 use crate::app::{data, file_transfer};
 use crate::backup::storage::{open_storage, restore_target, used_storage};
-use crate::backup::{Location, Report, Source, Staging, require_all};
+use crate::backup::{LedgerKeeper, Location, Report, Source, Staging, require_all};
 use crate::config::{Backend, Config, trial};
 
 #[derive(Args)]
@@ -25,9 +26,15 @@ pub struct RestoreArgs {
     /// Directory or tar file written by `hubbub backup`, s3://BUCKET/PREFIX, or - for standard input
     #[arg(value_name = "DIR")]
     from: PathBuf,
-    /// Current erasure ledger (erasures.jsonl); the accounts in it are erased again at the first start
+    /// An erasure ledger (erasures.jsonl), in addition to the node's and the one beside the backup; their accounts are erased again
     #[arg(long, value_name = "FILE")]
     ledger: Option<PathBuf>,
+    /// Go on if no erasure ledger is found, although accounts that were deleted after the backup then come back
+    #[arg(long)]
+    no_ledger: bool,
+    /// Repeat the erasures of an earlier restore of these backups if it replaced the original, or ignore them if it was a copy
+    #[arg(long, value_name = "CHOICE")]
+    erasures_after_restore: Option<AfterRestore>,
     /// Make a single-node copy that keeps everything in node.data_dir, and sends no webhooks, notifications or e-mail
     #[arg(long)]
     trial: bool,
@@ -48,15 +55,26 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     if let Location::Path(path) = &from {
         ensure!(path.exists(), "{from} is not a complete backup: it does not exist");
     }
-    let live_ledger = Some(configured.privacy.ledger.clone()).filter(|path| args.trial && path.is_file());
-    let erased = erasure::read_ledger(args.ledger.clone().or(live_ledger)).await?;
+    let mut ledgers = Ledgers::given(args.ledger.clone()).await?;
     let mut config = if args.trial { configured.isolated() } else { configured.clone() };
     let shared = if args.to_store { Some(Box::pin(stage(&mut config)).await?) } else { None };
     let config = &config;
     let restore = begin(config, args.trial).await?;
     let source = Source::open(&from, configured).await?;
-    let erasures = erasure::install_ledger(erased, config).await?;
-    let (report, changes) = Box::pin(restore_files(&source, config, &args)).await?;
+    Box::pin(ledgers.find(&from, source.created_at, configured)).await?;
+    if !args.no_ledger {
+        ledgers.require_any()?;
+    }
+    let choice = args.erasures_after_restore.or(args.trial.then_some(AfterRestore::Repeat));
+    Box::pin(ledgers.add_after_restore(choice, source.created_at, configured)).await?;
+    let erased = ledgers.install(config).await?;
+    let erasures = erased.len();
+    let (report, mut changes) = Box::pin(restore_files(&source, config, &args)).await?;
+    changes.erased.extend(erased.iter().map(|entry| (entry.user, entry.at)));
+    // The same backup may be restored again before the next one is taken.
+    if let Some(beside) = ledgers.beside.as_ref().filter(|_| !args.trial) {
+        LedgerKeeper::register(&configured.node.data_dir, beside.after_restore())?;
+    }
     match file_transfer::list_unreferenced(&source.directory, if args.to_store { configured } else { config }).await {
         Ok(None) => {}
         Ok(Some(list)) => eprintln!("hubbub: erasure cannot reach the stored files that this backup does not know; see {}", list.display()),
@@ -78,7 +96,7 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     }
     super::backup::warn(&report);
     let (outbound, outbound_note) = describe_outbound(args.trial, is_paused);
-    let ledger_note = erasure::restore_note(erasures);
+    let ledger_note = ledgers.describe(erasures);
     let kind = if args.trial { " a trial copy" } else { "" };
     let line = serde_json::json!({
         "installation": id, "into": into, "erasures": erasures, "files": report.files, "missing": report.missing, "outbound": outbound,
@@ -160,7 +178,7 @@ async fn restore_files(source: &Source, config: &Config, args: &RestoreArgs) -> 
     }
     // Later backups and downloads would otherwise take these files for lost.
     let omitted = dropped.into_iter().map(|file| FileRecord::key_of(FileId(file))).collect();
-    Ok((report, RestoreChanges { installation, file_storage, omitted, pauses_outbound: args.pause_outbound }))
+    Ok((report, RestoreChanges { installation, file_storage, omitted, pauses_outbound: args.pause_outbound, erased: Vec::new() }))
 }
 
 /// Returns a word for JSON, and a sentence.

@@ -13,18 +13,23 @@ const LENGTH: usize = 20;
 
 /// Returns an empty string if no source was given, in which case a password is generated later.
 pub fn read(from: &PasswordFrom) -> anyhow::Result<String> {
-    let mut line = String::new();
-    if let Some(path) = from.file() {
-        let text = hubbub_credentials::read_text(path).context("--password-file")?;
-        line = text.lines().next().unwrap_or_default().to_owned();
+    let text = if let Some(path) = from.file() {
+        hubbub_credentials::read_text(path).context("--password-file")?
     } else if from.is_stdin() {
-        std::io::stdin().lock().read_line(&mut line).context("cannot read a password from stdin")?;
+        stdin_line().context("cannot read a password from stdin")?
     } else {
-        return Ok(line);
-    }
-    let line = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned();
+        return Ok(String::new());
+    };
+    let line = text.lines().next().unwrap_or_default().trim_end_matches('\r').to_owned();
     anyhow::ensure!(!line.is_empty(), "the password is empty");
     Ok(line)
+}
+
+/// Returns the next line with its line end, or an empty string at the end of the input.
+pub fn stdin_line() -> std::io::Result<String> {
+    let mut line = Vec::new();
+    std::io::stdin().lock().read_until(b'\n', &mut line)?;
+    Ok(hubbub_credentials::decode_text(&line)?.into_owned())
 }
 
 /// Generates a password if the command needs one and has none, and returns it for display.

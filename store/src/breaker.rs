@@ -1,7 +1,5 @@
 //! Pure. A circuit breaker. After enough consecutive failures it rejects all calls except a periodic probe.
 
-pub use crate::compat::aliases::breaker::*;
-
 /// Consecutive failures that open the breaker.
 pub const FAILURES_MAX: u32 = 32;
 /// The interval between probes while the breaker is open.

@@ -5,7 +5,6 @@
 pub mod breaker;
 pub mod cell;
 mod clock;
-mod compat;
 pub mod conformance;
 pub mod copy;
 pub mod cql;
@@ -14,27 +13,21 @@ pub mod encryption;
 pub mod ephemeral;
 pub mod error;
 mod grant;
-#[doc(hidden)]
 pub mod identity;
 pub mod journal;
 pub mod ledger;
 pub mod level;
 pub mod limited;
-#[doc(hidden)]
 pub mod locks;
-#[doc(hidden)]
 pub mod memory;
 mod metrics;
 pub mod op;
-#[doc(hidden)]
 pub mod outbound_pause;
 pub mod records;
-#[doc(hidden)]
 pub mod recovery;
 pub mod remote;
 mod requeue;
 mod retry;
-#[doc(hidden)]
 pub mod scratch;
 mod segment_limits;
 pub mod sim;
@@ -42,7 +35,6 @@ pub mod sim;
 use std::future::Future;
 use std::pin::Pin;
 
-pub use crate::compat::aliases::root::*;
 pub use cql::{Cql, CqlConfig};
 pub use embedded::{BackupSummary, Embedded, EmbeddedConfig, restore};
 pub use ephemeral::Ephemeral;
@@ -52,7 +44,6 @@ pub use limited::LimitedRecords;
 pub use records::{Barrier, Expect, Put, Range, Records, RecordsExt, Row, Write};
 pub use remote::{Remote, RemoteConfig};
 pub use requeue::requeue;
-#[doc(hidden)]
 pub use retry::retry_bulk;
 pub use retry::retry_unknown;
 pub use segment_limits::SegmentLimits;

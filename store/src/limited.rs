@@ -29,8 +29,6 @@ use crate::locks::NodeMutex;
 use crate::records::RowPages;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
-pub use crate::compat::aliases::limited::*;
-
 const SELF_PROBE_INTERVAL: Duration = Duration::from_millis(250);
 /// A timeout that is noticed this much too late shows that this process was not running the call, so the backend is not to blame.
 const OVERDUE: Duration = Duration::from_millis(250);
@@ -83,7 +81,6 @@ impl LimitedRecords {
     }
 
     /// Returns an error message while the circuit breaker is open.
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), String> {
         if self.circuit.is_open() { Err(PAUSED.into()) } else { Ok(()) }
     }

@@ -11,7 +11,6 @@ use crate::{Error, StoreFuture};
 /// After an error any of them may be lost, and the caller must repeat them.
 pub type Barrier<'a> = StoreFuture<'a, Result<(), Error>>;
 
-#[doc(hidden)]
 pub type RowPages<'a> = BoxStream<'a, Result<Vec<Row>, Error>>;
 
 /// Untyped access to rows; `RecordsExt` adds types. A row above `op::{KEY_BYTES_MAX, VALUE_BYTES_MAX}` fails the whole call with
@@ -38,7 +37,6 @@ pub trait Records: Send + Sync + 'static {
 
     /// All rows of a table, if the backend can read across partitions. Only the rows of one partition are in order. Failed reads are
     /// retried, and a row that cannot be decrypted has an empty value. A decorator should forward this call.
-    #[doc(hidden)]
     fn table_pages(&self, _table: Table) -> Option<RowPages<'_>> {
         None
     }
@@ -55,7 +53,6 @@ pub trait Records: Send + Sync + 'static {
 
     /// Like `put_max` for each of the writes, none of which may be a deletion. The built-in stores need one call for all of them.
     /// A decorator should forward this call.
-    #[doc(hidden)]
     fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         let puts = writes.into_iter().map(|write| self.put_max(write.key, write.value.expect("a maximum is never deleted"), write.stamp));
         let puts = try_join_all(puts);
@@ -197,7 +194,6 @@ pub trait RecordsExt: Records {
 impl<S: Records + ?Sized> RecordsExt for S {}
 
 /// Lists up to `range.limit` heads of a slot in ascending order, without the summaries that lie between them.
-#[doc(hidden)]
 pub async fn room_heads(records: &dyn Records, range: Range) -> Result<Vec<RoomHead>, Error> {
     let wanted = range.limit;
     let limit = wanted.saturating_mul(2);

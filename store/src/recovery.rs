@@ -75,7 +75,7 @@ impl Position {
         }
         let ordinal_max = next.ordinal.saturating_sub(u64::from(next.body.is_message()));
         let ordinal = if seq == 1 { 0 } else { ordinal_max.clamp(self.ordinal, self.ordinal + 1) };
-        let at = if self.at == 0 { next.at.saturating_sub(next.seq - seq) } else { self.at + 1 };
+        let at = if self.at == 0 { next.at.saturating_sub(next.seq - seq) } else { self.at + u64::from(self.at < next.at) };
         let body = if seq == 1 { creation(room, later, users) } else { EventBody::Erased };
         Event { room, seq, ordinal, at, user: UserId::SYSTEM, cmid: Cmid(Uuid::now_v7()), body }
     }

@@ -26,7 +26,6 @@ pub async fn retry_unknown<T, F: Future<Output = Result<T, Error>>>(call: impl F
 
 /// Like [`retry_unknown`], and also repeats a rejected call for some seconds. A database rejects valid statements while its schema or
 /// its permissions change, which must not end hours of work.
-#[doc(hidden)]
 pub async fn retry_bulk<T, F: Future<Output = Result<T, Error>>>(call: impl Fn() -> F) -> Result<T, Error> {
     let mut rejections = 0;
     for delay in BACKOFF.delays(RETRIES_MAX) {

@@ -1,6 +1,7 @@
 //! Runs `matrix.txt`. A route or socket request that is missing from it fails the test.
 
-use loadtest::client::{Api, Target};
+use loadtest::client::Api;
+use loadtest::process::Process;
 use schema::routes::CORE_ROUTES;
 use schema::{ClientEvent, RoomId, UserId};
 use serde_json::{Value, json};
@@ -40,8 +41,11 @@ struct Team {
 }
 
 impl Team {
-    async fn sign_up(target: Target) -> Self {
+    async fn sign_up(node: &Process) -> Self {
+        let target = node.target();
         let admin = User::sign_up(target, "first").await;
+        let promoted = node.command(&["user", "promote", "first"]).output().unwrap();
+        assert!(promoted.status.success(), "{promoted:?}");
         let mut roles = vec![User { id: UserId::default(), api: Api::anonymous(target) }, User::sign_up(target, "outsider").await, admin];
         for number in 0..8 {
             roles.push(User::sign_up(target, &format!("user{number}")).await);
@@ -109,7 +113,7 @@ fn letter(outcome: &Result<(), String>) -> String {
 async fn run(cases: impl Iterator<Item = Case>) {
     let folder = tempfile::tempdir().unwrap();
     let node = start_node(&folder).await;
-    let (mut team, mut failures) = (Team::sign_up(node.target()).await, Vec::new());
+    let (mut team, mut failures) = (Team::sign_up(&node).await, Vec::new());
     for case in cases {
         team.reset(case.scope).await;
         let mut outcomes = String::new();
@@ -141,7 +145,7 @@ async fn every_socket_request_against_every_role() {
 async fn only_members_reach_a_room_with_unanswered_requests() {
     let folder = tempfile::tempdir().unwrap();
     let node = start_node(&folder).await;
-    let mut team = Team::sign_up(node.target()).await;
+    let mut team = Team::sign_up(&node).await;
     team.reset("public").await;
     let (outsiders, members) = team.roles[1..].split_at(6);
     let mut observer = team.author.connect().await;
@@ -168,7 +172,7 @@ async fn only_members_reach_a_room_with_unanswered_requests() {
 async fn only_members_get_anything_from_a_room_that_they_show() {
     let folder = tempfile::tempdir().unwrap();
     let node = start_node(&folder).await;
-    let mut team = Team::sign_up(node.target()).await;
+    let mut team = Team::sign_up(&node).await;
     team.reset("public").await;
     let mut connections = Vec::new();
     for user in &team.roles[1..] {

@@ -9,14 +9,6 @@ use uuid::{NoContext, Timestamp, Uuid};
 use crate::support::auth::{PASSWORD, TestAuth, code, now_ms, origin};
 
 #[tokio::test]
-async fn the_first_user_is_admin_and_the_second_is_not() {
-    let node = TestAuth::new().await;
-    let (ada, bob) = (node.sign_up("ada").await.unwrap(), node.sign_up("bob").await.unwrap());
-    assert!(node.auth.profile(ada.identity.user).await.unwrap().admin);
-    assert!(!node.auth.profile(bob.identity.user).await.unwrap().admin);
-}
-
-#[tokio::test]
 async fn usernames_are_unique_regardless_of_case() {
     let node = TestAuth::new().await;
     node.sign_up("Ada").await.unwrap();

@@ -1,6 +1,6 @@
 //! External accounts over time: recent sign-in, and creation that a crash interrupted.
 
-use hubbub::auth::ExternalUser;
+use hubbub::auth::{Delegation, ExternalUser};
 use schema::ErrorCode;
 use schema::record::User;
 use schema::rest::Reauthentication;
@@ -16,7 +16,7 @@ async fn a_new_exchange_counts_as_a_recent_sign_in_and_a_refresh_does_not() {
     let node = TestAuth::new().await;
     let (user, device, proof) = (node.auth.upsert_external(external()).await.unwrap().0.id, origin(), Reauthentication::default());
     let browser = node.auth.start_login(user, origin()).await.unwrap();
-    let app = node.auth.check(&node.auth.issue_access(user, device.clone()).await.unwrap().access).unwrap();
+    let app = node.auth.check(&node.auth.issue_access_by(Delegation::NONE, user, device.clone()).await.unwrap().access).unwrap();
     node.auth.reauthenticate(browser.identity, &proof).await.unwrap();
 
     node.advance_ms(301_000);
@@ -24,7 +24,7 @@ async fn a_new_exchange_counts_as_a_recent_sign_in_and_a_refresh_does_not() {
     for who in [browser.identity, app] {
         assert_eq!(code(node.auth.reauthenticate(who, &proof).await), Some(ErrorCode::ReauthenticationRequired));
     }
-    node.auth.issue_access(user, device).await.unwrap();
+    node.auth.issue_access_by(Delegation::NONE, user, device).await.unwrap();
     node.auth.reauthenticate(app, &proof).await.unwrap();
 }
 

@@ -90,7 +90,7 @@ async fn a_delegated_session_never_acts_as_an_administrator() {
 async fn no_token_is_issued_for_the_assistant() {
     let node = TestAuth::new().await;
     node.auth.add_placeholder(UserId::ASSISTANT, "assistant", "Assistant").await.unwrap();
-    assert_eq!(code(node.auth.issue_access(UserId::ASSISTANT, origin()).await), Some(ErrorCode::Forbidden));
+    assert_eq!(code(node.auth.issue_access_by(Delegation::NONE, UserId::ASSISTANT, origin()).await), Some(ErrorCode::Forbidden));
 }
 
 #[tokio::test]

@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use hubbub::auth::Config;
 use parking_lot::Mutex;
+use schema::refusal::Reason;
 use schema::{DeviceId, ErrorCode, LoginId};
 
 use store::sim::Fault;
 
-use crate::support::auth::{PASSWORD, TestAuth, code, now_ms, origin};
+use crate::support::auth::{PASSWORD, TestAuth, access_of, code, now_ms, origin};
 
 /// Collects the logins whose sockets would be closed.
 fn watch(node: &TestAuth) -> Arc<Mutex<Vec<LoginId>>> {
@@ -139,7 +140,7 @@ async fn a_revocation_applies_at_once_and_survives_a_restart() {
     let node = TestAuth::new().await;
     let ended = watch(&node);
     let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
-    let ticket = node.auth.ticket(phone.identity).await.unwrap();
+    let ticket = node.auth.ticket(access_of(phone.identity)).await.unwrap();
     node.auth.revoke(laptop.identity.user, phone.identity.login).await.unwrap();
 
     assert_eq!(node.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
@@ -219,6 +220,24 @@ async fn a_new_password_signs_out_every_other_device() {
     assert_eq!(node.auth.check(&laptop.access), Ok(laptop.identity));
     assert_eq!(code(node.log_in("ada", PASSWORD).await), Some(ErrorCode::WrongPassword));
     assert!(node.log_in("ada", "another password").await.is_ok());
+}
+
+#[tokio::test]
+async fn only_a_removed_device_is_told_to_delete_its_keys() {
+    let node = TestAuth::new().await;
+    let (laptop, phone) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
+    let is_removed = async |token: &str| {
+        let error = node.auth.refresh(token, std::net::Ipv4Addr::LOCALHOST.into(), None).await.err().unwrap();
+        Reason::of(error.code(), &error.to_string()) == Some(Reason::DeviceRemoved)
+    };
+    node.auth.revoke_others(laptop.identity).await.unwrap();
+    let tablet = node.log_in("ada", PASSWORD).await.unwrap();
+    node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
+    assert_eq!((is_removed(&phone.refresh).await, is_removed(&tablet.refresh).await), (true, false));
+
+    node.advance_ms(61 * 24 * 3600 * 1000);
+    node.log_in("ada", "another password").await.unwrap();
+    assert_eq!(node.refresh(&phone.refresh).await.err(), Some(ErrorCode::Unauthenticated), "the row is deleted in the end");
 }
 
 #[tokio::test]

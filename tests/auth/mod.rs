@@ -2,11 +2,11 @@
 
 mod accounts;
 mod claiming;
-mod default_signup;
 mod devices;
 mod external;
 mod grants;
 mod invites;
+mod leases;
 mod logins;
 mod names;
 mod observed;
@@ -16,6 +16,7 @@ mod restored;
 mod resume;
 mod search;
 mod secrets;
+mod setup;
 mod sign_outs;
 mod tokens;
 mod viewer_tokens;

@@ -31,7 +31,11 @@ async fn store_older_list(node: &TestAuth, user: UserId, issuers: &[&str]) {
 
 fn permit(node: &TestAuth, issuers: &[&str]) {
     let permitted = issuers.iter().map(|issuer| (*issuer).to_owned()).collect();
-    node.auth.set_linking_policy(LinkingPolicy { providers: vec!["staff".into(), "partners".into()], permitted, claiming: Vec::new() });
+    node.auth.set_linking_policy(LinkingPolicy {
+        providers: vec!["staff".into(), "partners".into()],
+        permitted,
+        ..LinkingPolicy::default()
+    });
 }
 
 #[tokio::test]
@@ -81,7 +85,7 @@ async fn the_creating_identity_is_never_suspended() {
         let node = TestAuth::new().await;
         permit(&node, &["staff"]);
         let user = create_through(&node, "staff").await;
-        node.auth.link_identity(user, &at("partners")).await.unwrap();
+        link(&node, user, &at("partners")).await.unwrap();
         if is_older {
             store_older_list(&node, user, &["staff", "partners"]).await;
         }
@@ -124,7 +128,7 @@ async fn an_issuer_must_permit_new_and_older_links() {
         let node = TestAuth::new().await;
         permit(&node, &[permitted]);
         let user = create_through(&node, issuer).await;
-        assert_eq!(node.auth.link_identity(user, &at("partners")).await.is_ok(), expected, "{issuer}");
+        assert_eq!(link(&node, user, &at("partners")).await.is_ok(), expected, "{issuer}");
         store_older_list(&node, user, &[issuer, "partners"]).await;
         assert_eq!(signs_in(&node, user, "partners").await, expected, "{issuer}");
         assert!(signs_in(&node, user, issuer).await);
@@ -147,11 +151,16 @@ async fn an_account_lists_its_last_twenty_changes() {
     let node = TestAuth::new().await;
     let who = node.sign_up("ada").await.unwrap().identity;
     for _ in 0..10 {
-        node.auth.link_identity(who.user, &at("staff")).await.unwrap();
+        link(&node, who.user, &at("staff")).await.unwrap();
         node.auth.unlink_identity(who.user, &at("staff")).await.unwrap();
     }
     node.auth.change_password(who, PASSWORD, NEW_PASSWORD).await.unwrap();
     let changes = node.auth.recovery(who.user).await.unwrap().changes;
     assert_eq!(changes.len(), 20);
     assert_eq!([changes[0].kind, changes[1].kind], [CredentialChangeKind::PasswordChanged, CredentialChangeKind::IdentityUnlinked]);
+}
+
+async fn link(node: &TestAuth, user: UserId, identity: &LinkedIdentity) -> Result<(), hubbub::auth::Error> {
+    let grant = features::platform::credentials::code_grant(Some(node.auth.basis(user).await?), schema::record::Issuer::Server);
+    node.auth.link_identity_with(grant, user, identity).await
 }

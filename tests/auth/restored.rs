@@ -70,7 +70,7 @@ async fn an_earlier_viewer_token_lasts_until_it_expires_or_the_keys_are_rotated(
     node.auth.replace_inherited_keys().await.unwrap();
     node.advance_ms(23 * HOUR_MS);
     node.auth.maintain().await.unwrap();
-    assert_eq!(node.auth.read_viewer_token(&token), Ok((ROOM, Some(KEY))));
+    assert_eq!(node.auth.read_viewer_token(&token).map(|(room, lease)| (room, lease.key)), Ok((ROOM, Some(KEY))));
 
     node.auth.rotate_keys().await.unwrap();
     node.advance_ms(HOUR_MS / 4);

@@ -10,7 +10,7 @@ use schema::{ErrorCode, UserId};
 use store::sim::Fault;
 use store::{Expect, RecordsExt};
 
-use crate::support::auth::{PASSWORD, TestAuth, now_ms, origin};
+use crate::support::auth::{PASSWORD, TestAuth, access_of, now_ms, origin};
 
 const MINUTE_MS: u64 = 60_000;
 /// How often a client renews.
@@ -62,8 +62,8 @@ async fn hours_of_renewals_and_reconnects_write_nothing() {
         // Maintenance may write.
         writes.store(0, Ordering::SeqCst);
         token = renew(&node.auth, ada.identity.user, &token).await.unwrap();
-        assert_eq!(node.auth.check_hello_token(&token).await, Ok(ada.identity));
-        assert_eq!(other.check_hello_token(&token).await, Ok(ada.identity));
+        assert_eq!(node.auth.check_hello_token(&token).await, Ok(access_of(ada.identity)));
+        assert_eq!(other.check_hello_token(&token).await, Ok(access_of(ada.identity)));
         assert_eq!(writes.load(Ordering::SeqCst), 0);
     }
     assert_eq!(node.auth.check_hello_token(&ada.access).await, Err(ErrorCode::TokenExpired));
@@ -83,7 +83,7 @@ async fn only_a_node_that_may_have_missed_a_revocation_reads_the_store() {
     current.maintain().await.unwrap();
 
     node.store.fail_reads(usize::MAX);
-    assert_eq!(current.check_hello_token(&token).await, Ok(ada.identity));
+    assert_eq!(current.check_hello_token(&token).await, Ok(access_of(ada.identity)));
     assert!(renew(&current, user, &token).await.is_ok());
     for auth in [&overdue, &started] {
         assert_eq!(auth.check_hello_token(&token).await, Err(ErrorCode::Unavailable));
@@ -153,7 +153,7 @@ async fn a_resume_token_is_no_other_credential_and_serves_one_user() {
     assert_eq!(renew(&node.auth, bob, &token).await, Err(ErrorCode::Forbidden));
     assert_eq!(renew(&node.auth, bob, &ada.access).await, Err(ErrorCode::Forbidden));
 
-    let viewer = node.auth.issue_viewer_token(schema::RoomId::default(), 60).unwrap().token;
+    let viewer = node.auth.issue_viewer_token_for_key(schema::RoomId::default(), Default::default(), 60).unwrap().token;
     for other in [viewer.as_str(), ada.refresh.as_str(), "hs_", ""] {
         assert_eq!(renew(&node.auth, ada.identity.user, other).await, Err(ErrorCode::Unauthenticated));
     }
@@ -185,7 +185,7 @@ async fn a_session_without_a_refresh_token_ends_with_the_applications_token() {
     let user = node.auth.ensure_imported_user("ada").await.unwrap();
     let exchanged = node.auth.issue_access_for_jwt(user, origin(), now_ms() / 1000 + 2 * 3600).await.unwrap();
     let short = node.auth.issue_access_for_jwt(user, origin(), now_ms() / 1000 + 300).await.unwrap();
-    let from_backend = node.auth.issue_access(user, origin()).await.unwrap();
+    let from_backend = node.auth.issue_access_by(Delegation::NONE, user, origin()).await.unwrap();
     assert_eq!(renew(&node.auth, user, &short.access).await, Err(ErrorCode::Forbidden));
     assert_eq!(renew(&node.auth, user, &from_backend.access).await, Err(ErrorCode::Forbidden));
     assert!((118..=120).contains(&minutes_until_the_chain_ends(&node, user, &exchanged.access).await));
@@ -198,7 +198,7 @@ async fn a_key_rotation_ends_every_chain() {
     let user = ada.identity.user;
     let token = renew(&node.auth, user, &ada.access).await.unwrap();
     node.auth.rotate_keys().await.unwrap();
-    assert_eq!(node.auth.check_hello_token(&token).await, Ok(ada.identity), "valid until it expires, like an access token");
+    assert_eq!(node.auth.check_hello_token(&token).await, Ok(access_of(ada.identity)), "valid until it expires, like an access token");
     assert_eq!(renew(&node.auth, user, &token).await, Err(ErrorCode::Forbidden));
     assert_eq!(renew(&node.auth, user, &ada.access).await, Err(ErrorCode::Forbidden));
     assert!(renew(&node.auth, user, &node.refresh(&ada.refresh).await.unwrap().access).await.is_ok());

@@ -41,7 +41,11 @@ async fn use_expiry_password_change_or_issuer_demotion_invalidates_a_reset_code(
 async fn an_invitation_link_expires() {
     let node = TestAuth::new().await;
     let (ada, workspace) = (node.auth.ensure_imported_user("ada").await.unwrap(), RoomId::from_bytes([7; 16]));
-    let (_, code) = node.auth.create_link(ada, workspace, serde_json::from_str(r#"{"days":2}"#).unwrap()).await.unwrap();
+    let (_, code) = node
+        .auth
+        .create_link_within(schema::record::Ceiling::Full, ada, workspace, serde_json::from_str(r#"{"days":2}"#).unwrap())
+        .await
+        .unwrap();
     node.advance_ms(DAY_MS);
     assert!(node.auth.link_by_code(&code).await.is_ok());
     node.advance_ms(DAY_MS + 1);

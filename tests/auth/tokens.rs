@@ -10,7 +10,7 @@ use schema::record::SigningKey;
 use serde_json::{Value, json};
 use store::{Range, RecordsExt};
 
-use crate::support::auth::{TestAuth, now_ms};
+use crate::support::auth::{TestAuth, access_of, now_ms};
 
 const REFUSED: Result<(), ErrorCode> = Err(ErrorCode::Unauthenticated);
 
@@ -136,7 +136,7 @@ async fn a_token_outside_its_validity_period_is_reported_as_expired() {
 async fn other_credentials_are_not_accepted_as_access_tokens() {
     let forger = TokenForger::new().await;
     let bob = forger.node.sign_up("bob").await.unwrap();
-    let ticket = forger.node.auth.ticket(bob.identity).await.unwrap();
+    let ticket = forger.node.auth.ticket(access_of(bob.identity)).await.unwrap();
     let other_type = Header { typ: Some("JWT".into()), ..forger.header() };
     let no_type = Header { typ: None, ..forger.header() };
     let invalid = [bob.refresh, ticket, forger.sign(&other_type, &forger.claims), forger.sign(&no_type, &forger.claims)];
@@ -202,10 +202,10 @@ async fn tokens_signed_before_a_key_rotation_stay_valid_until_they_expire() {
 async fn a_ticket_works_once_and_expires() {
     let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap();
-    let ticket = node.auth.ticket(ada.identity).await.unwrap();
-    assert_eq!(node.auth.check_ticket(&ticket).await, Ok(ada.identity));
+    let ticket = node.auth.ticket(access_of(ada.identity)).await.unwrap();
+    assert_eq!(node.auth.check_ticket(&ticket).await, Ok(access_of(ada.identity)));
     assert_eq!(node.auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
-    let late = node.auth.ticket(ada.identity).await.unwrap();
+    let late = node.auth.ticket(access_of(ada.identity)).await.unwrap();
     node.advance_ms(30_001);
     assert_eq!(node.auth.check_ticket(&late).await, Err(ErrorCode::Unauthenticated));
 }

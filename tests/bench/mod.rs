@@ -21,7 +21,7 @@ use rustix::process::Signal;
 
 const SCENARIO: &str = r#"
 name = "small"
-[people]
+[population]
 users = 12
 [[rooms]]
 count = 3
@@ -31,7 +31,7 @@ per_minute = 240
 actions = { post = 6, edit = 1, react = 1, read = 1, page = 1 }
 [[phase]]
 name = "talk"
-lasts = "2s"
+duration = "2s"
 "#;
 
 fn scenario(more: &str) -> Scenario {
@@ -55,8 +55,8 @@ async fn run_passes_through_cut_kill_and_pause_faults() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(&folder.path().join("node")).await;
     let address = process.target().node;
-    let faults = "[[fault]]\ndo = \"cut\"\nat = \"300ms\"\naway = \"200ms\"\n[[fault]]\ndo = \"kill\"\nat = \"900ms\"\n\
-                  [[fault]]\ndo = \"pause\"\nat = \"1500ms\"\naway = \"100ms\"\n";
+    let faults = "[[fault]]\ndo = \"disconnect\"\nat = \"300ms\"\nduration = \"200ms\"\n[[fault]]\ndo = \"kill\"\nat = \"900ms\"\n\
+                  [[fault]]\ndo = \"pause\"\nat = \"1500ms\"\nduration = \"100ms\"\n";
     let mut scenario = scenario(faults);
     scenario.codec = loadtest::scenario::Codec::Mixed;
     let mut options = Options::new("run", address);
@@ -112,7 +112,7 @@ async fn tls_run_passes_and_untrusted_certificates_are_rejected() {
     }
     let process = Process::start(Path::new(env!("CARGO_BIN_EXE_hubbub")), &folder.path().join("node"), &keys, None).await.unwrap();
     let mut options = Options::new("run", process.target().node);
-    let mut scenario = scenario("[[fault]]\ndo = \"cut\"\nat = \"500ms\"\naway = \"200ms\"\n");
+    let mut scenario = scenario("[[fault]]\ndo = \"disconnect\"\nat = \"500ms\"\nduration = \"200ms\"\n");
     scenario.tls = true;
     let error = run::run(&scenario, &options, &|_| {}).await.unwrap_err().to_string();
     assert_eq!(error, "the scenario requires TLS; use an https:// node URL");
@@ -249,7 +249,7 @@ async fn interrupted_run_is_audited_and_reported() {
     let process = start(&folder.path().join("node")).await;
     let mut options = Options::new("run", process.target().node);
     options.history = Some(folder.path().join("history"));
-    let fault = "[[fault]]\ndo = \"cut\"\nat = \"59m\"\n";
+    let fault = "[[fault]]\ndo = \"disconnect\"\nat = \"59m\"\n";
     let scenario = Scenario::read(&format!("{}{fault}", SCENARIO.replace("\"2s\"", "\"1h\""))).unwrap();
     let stop = options.stop.clone();
     let stop_at_first_second = |event: run::RunEvent| {

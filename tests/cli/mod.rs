@@ -272,12 +272,24 @@ fn add_all_creates_each_user_once_and_can_issue_tokens() {
 }
 
 #[test]
+fn only_the_command_that_creates_the_data_directory_reports_it() {
+    let workdir = Workdir::new();
+    let notice = format!("created a new data directory at {};", workdir.path("data").display());
+    for (name, is_new) in [("ada", true), ("bob", false)] {
+        let output = workdir.run(&["user", "add", name]);
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains(&notice), is_new, "{output:?}");
+    }
+}
+
+#[test]
 fn add_all_reports_an_invalid_line_and_keeps_earlier_users() {
     let workdir = Workdir::new();
+    workdir.json(&["user", "add", "zoe"]);
     std::fs::write(workdir.path("people"), "ada\nb@d\ncleo\n").unwrap();
     let error = workdir.error(&["user", "add-all", "people"]);
     assert!(error.contains("line 2") && error.contains("username may contain only"), "{error}");
-    assert_eq!(workdir.json(&["user", "list"])["users"].as_array().unwrap().len(), 1);
+    assert_eq!(workdir.json(&["user", "list"])["users"].as_array().unwrap().len(), 2);
     assert!(workdir.error(&["user", "add-all", "nowhere"]).starts_with("cannot read nowhere"));
 }
 

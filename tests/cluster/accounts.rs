@@ -33,7 +33,7 @@ fn accounts_and_invitation_links_agree_on_every_node() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::start(folder.path(), 3);
     let nodes @ [a, b, c] = [0, 1, 2].map(|n| cluster.nodes[n].http);
-    let owner = sign_up(a, "olga", &Value::Null);
+    let owner = sign_up(a, "olga", &cluster.nodes[1].setup_code());
     let (workspace, channel) = (Uuid::now_v7(), Uuid::now_v7());
     call(a, &owner, "POST /v1/rooms", json!({ "room": workspace, "kind": "workspace", "settings": { "name": "Acme" } }));
     call(b, &owner, "POST /v1/rooms", json!({ "room": channel, "kind": "channel", "settings": { "name": "all", "workspace": workspace } }));

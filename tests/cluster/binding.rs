@@ -102,6 +102,44 @@ fn member_refuses_any_other_store_until_it_forgets_its_own() {
 }
 
 #[test]
+fn embedded_accounts_are_left_behind_only_on_request() {
+    for has_served in [true, false] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut cluster = ProcessCluster::start(folder.path(), 0);
+        cluster.add(None);
+        let node = &mut cluster.nodes[0];
+        if has_served {
+            run_alone(node, "ann", &cluster.store);
+        } else {
+            assert!(node.command(&["user", "add", "ann"]).status.success());
+        }
+        assert_refuses_to_start(node, &["has accounts", "holds no data", "hubbub store copy", "hubbub store forget"]);
+        cluster.add(None).start_and_wait();
+        let node = &mut cluster.nodes[0];
+        assert_refuses_to_start(node, &["has accounts"]);
+
+        succeed(node, &["store", "forget"]);
+        run_alone(node, "ben", &cluster.store);
+        assert_refuses_to_start(node, &["has accounts"]);
+        succeed(node, &["store", "forget"]);
+        node.start_and_wait();
+    }
+}
+
+#[test]
+fn single_node_without_accounts_joins_any_store() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = ProcessCluster::start(folder.path(), 0);
+    cluster.add(None);
+    let node = &mut cluster.nodes[0];
+    use_embedded_store(node);
+    node.start_and_wait();
+    node.kill();
+    point_at(node, &cluster.store);
+    node.start_and_wait();
+}
+
+#[test]
 fn single_node_joins_the_cluster_on_its_copy_and_its_source_stays_usable() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::start(folder.path(), 0);

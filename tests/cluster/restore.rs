@@ -34,7 +34,7 @@ impl Original {
         let node = add_node(&mut cluster, settings);
         use_embedded_store(node);
         node.start_and_wait();
-        let ann = sign_up(node.http, "ann", &Value::Null);
+        let ann = sign_up(node.http, "ann", &node.setup_code());
         let room = Uuid::now_v7();
         call(node.http, &ann, "POST /v1/rooms", json!({ "room": room, "kind": "group", "settings": { "name": "ours" } }));
         Self { cluster, ann, room, folder }

@@ -52,13 +52,10 @@ impl Fixture {
         keys.extend([("search", "index", "false".to_owned()), ("node", "drain_ms", "1".to_owned())]);
         let node = Process::start(Path::new(env!("CARGO_BIN_EXE_hubbub")), folder.path(), &keys, None).await.unwrap();
         let mut accounts = Vec::new();
-        for user in users::sign_up(node.target(), None, "person", 3, &|_| {}).await.unwrap() {
+        for user in users::sign_up(node.target(), None, "person", 2, &|_| {}).await.unwrap() {
             let tokens = Api::anonymous(node.target()).log_in(&user.name, users::PASSWORD, user.device).await.unwrap();
             let api = Api::signed_in(node.target(), &tokens.access);
-            // The only administrator cannot be erased.
-            if !get(&api, "/v1/me").await.contains(r#""admin":true"#) {
-                accounts.push((api, user.settings(node.target()).user));
-            }
+            accounts.push((api, user.settings(node.target()).user));
         }
         let (author, author_id) = accounts.pop().unwrap();
         let (reader, reader_id) = accounts.pop().unwrap();

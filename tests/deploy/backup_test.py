@@ -103,7 +103,8 @@ class Systemd(WithServers):
         (self.home / "backups").mkdir()
         self.configure("hubbub-backup", f"BACKUP_TO={self.home}/backups\nHUBBUB_NODE_DATA_DIR={self.home}/hubbub-store\n")
         self.unit("hubbub-backup.service").start(self.log)
-        [backup] = (self.home / "backups").iterdir()
+        backup, ledger = sorted((self.home / "backups").iterdir())
+        self.assertEqual(ledger.name, "erasures.jsonl")
         self.assertRegex(backup.name, r"^\d{4}-\d\d-\d\dT\d{6}Z$")
 
         restore = ("restore", str(backup), "--to-store")
@@ -134,13 +135,19 @@ class Compose(WithServers):
         return (self.home / "calls").read_text().splitlines()
 
     def test_a_private_archive_restores_while_the_node_is_stopped(self) -> None:
-        self.hubbub("user", "add", "ada")
+        ledger = {"HUBBUB_PRIVACY_LEDGER": "data/erasures.jsonl"}
+        self.serve(**ledger)
+        for name in ("ada", "grace"):
+            self.hubbub("user", "add", name)
         self.assertEqual(self.script("backup.sh", "node", "."), 0)
         [archive] = self.home.glob("*Z.*")
         self.assertEqual((archive.suffix, archive.stat().st_mode & 0o777), (".tar", 0o600))
-        self.assertEqual(self.script("restore.sh", "node", archive.name, HUBBUB_NODE_DATA_DIR="restored"), 0)
+        self.hubbub("user", "delete", "grace", "--yes")
+        self.assertEqual(self.script("restore.sh", "node", archive.name, HUBBUB_NODE_DATA_DIR="restored", **ledger), 0)
         self.assertEqual(self.calls()[1:], ["stop node", "run --rm -T node restore -", "up -d node"])
-        self.assertIn("ada", self.hubbub("user", "list", HUBBUB_NODE_DATA_DIR="restored"))
+        self.serve(HUBBUB_NODE_DATA_DIR="restored", **ledger)
+        users = self.hubbub("user", "list", HUBBUB_NODE_DATA_DIR="restored")
+        self.assertEqual(("ada" in users, "grace" in users), (True, False))
 
     def test_a_failed_backup_leaves_no_file(self) -> None:
         self.assertNotEqual(self.script("backup.sh", "node", "."), 0)

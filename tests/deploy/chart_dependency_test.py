@@ -15,15 +15,14 @@ HUBBUB = {"name": "hubbub", "version": "*", "condition": "hubbub.enabled"}
 WITHOUT_HOOK = {"store": {"backend": "cql", "cql": {"contactPoints": ["db:9042"], "migrateInHook": False}}}
 
 
-def in_parent(values: dict, dependencies: tuple[dict, ...] = (HUBBUB,), helpers: str = "", own: str = "") -> list[dict]:
-    """The objects of the release `shop`, whose chart has dependencies, named templates and the template `own`."""
+def in_parent(values: dict, dependencies: tuple[dict, ...] = (HUBBUB,), helpers: str = "") -> list[dict]:
+    """The objects of the release `shop`, whose chart has dependencies and named templates."""
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(CHART, f"{folder}/charts/hubbub")
         parent = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": list(dependencies)}
         pathlib.Path(folder, "Chart.yaml").write_text(yaml.safe_dump(parent), encoding="utf-8")
         pathlib.Path(folder, "templates").mkdir()
         pathlib.Path(folder, "templates/_helpers.tpl").write_text(helpers, encoding="utf-8")
-        pathlib.Path(folder, "templates/own.yaml").write_text(own, encoding="utf-8")
         with helm_python.Chart.load(folder) as chart:
             files = chart.render(values, name="shop")
     return [each for path, text in files.items() if path.endswith(".yaml") for each in yaml.safe_load_all(text) if each]
@@ -64,20 +63,6 @@ class Dependency(unittest.TestCase):
     def test_objects_keep_the_name_that_a_parent_defined_for_an_earlier_release(self) -> None:
         objects = in_parent({}, helpers='{{- define "hubbub.name" }}talk{{ end }}')
         self.assertEqual(one("StatefulSet", objects)["metadata"]["name"], "talk")
-
-    def test_a_parent_can_include_the_released_templates(self) -> None:
-        own = """
-kind: Own
-name: {{ include "hubbub.name" . }}
-selector: {{- include "hubbub.selector" . | nindent 2 }}
-env: {{- include "hubbub.env" .Subcharts.hubbub | nindent 2 }}
-"""
-        objects = in_parent({"fullnameOverride": "parent"}, own=own)
-        included = one("Own", objects)
-        nodes = one("StatefulSet", objects)
-        self.assertEqual(included["name"], nodes["metadata"]["name"])
-        self.assertEqual(included["selector"], nodes["spec"]["selector"]["matchLabels"])
-        self.assertEqual(included["env"], nodes["spec"]["template"]["spec"]["containers"][0]["env"])
 
     def test_the_migration_can_wait_for_a_database_of_the_parent(self) -> None:
         self.assertIn("helm.sh/hook", one("Job", in_parent({"hubbub": CLUSTER}))["metadata"]["annotations"])

@@ -1,11 +1,15 @@
 """Checks the Helm chart's support for scaling, offline commands and other platforms."""
 
+import json
+import pathlib
+import shutil
+import tempfile
 import unittest
 
 import helm_python
 import kubernetes_validate
 from chart_settings_test import CLUSTER, pod
-from chart_test import KUBERNETES, one, rendered
+from chart_test import CHART, KUBERNETES, one, rendered
 from settings import complaints
 
 RELEASE = {"maintenance": {"enabled": True, "args": ["store", "release"]}}
@@ -20,6 +24,16 @@ def variables(values: dict) -> dict[str, str]:
 
 def kinds(values: dict) -> set[str]:
     return {each["kind"] for each in rendered(values)}
+
+
+def upgrade(before: dict, after: dict) -> None:
+    """Renders `after` with a copy of the chart whose `lookup` finds the StatefulSet of `before`."""
+    installed = json.dumps(json.dumps(one("StatefulSet", rendered(before))))
+    with tempfile.TemporaryDirectory() as folder:
+        nodes = pathlib.Path(shutil.copytree(CHART, folder, dirs_exist_ok=True), "templates/nodes.yaml")
+        nodes.write_text(nodes.read_text().replace('lookup "apps/v1" "StatefulSet" .Release.Namespace $name', f"fromJson {installed}"))
+        with helm_python.Chart.load(folder) as chart:
+            chart.render(after, name="chat", namespace="talk")
 
 
 class Scaling(unittest.TestCase):
@@ -78,6 +92,18 @@ class Maintenance(unittest.TestCase):
         for values, claim in ((RELEASE, "data-chat-0"), (CLUSTER | RELEASE, None), (CLUSTER | chosen, "data-chat-2")):
             source = {"persistentVolumeClaim": {"claimName": claim}} if claim else {"emptyDir": {}}
             self.assertIn({"name": "data", **source}, pod(values, "Job")["spec"]["volumes"])
+
+    def test_the_store_changes_only_in_maintenance(self) -> None:
+        for before, after in (({}, CLUSTER), (CLUSTER, {})):
+            upgrade(before, before)
+            self.assertRaisesRegex(helm_python.HelmError, "would hide it", upgrade, before, after)
+            stopped = after | {"maintenance": {"enabled": True}}
+            upgrade(before, stopped)
+            upgrade(stopped, after)
+
+    def test_a_copy_reads_the_first_claim(self) -> None:
+        values = CLUSTER | {"maintenance": {"enabled": True, "args": ["store", "copy", "--to", "cql"]}}
+        self.assertIn({"name": "data", "persistentVolumeClaim": {"claimName": "data-chat-0"}}, pod(values, "Job")["spec"]["volumes"])
 
     def test_forgetting_a_store_needs_a_claim(self) -> None:
         values = CLUSTER | {"maintenance": {"enabled": True, "args": ["store", "forget"]}}

@@ -76,8 +76,7 @@ class Notes(unittest.TestCase):
     def test_they_name_what_a_cluster_lacks(self):
         values = {**CLUSTER, "ingress": {"enabled": True, "host": "chat.example.org"}}
         complete = {"files": {"s3_bucket": "a"}, "search": {"opensearch_url": "http://a"}, "edge": {"trusted_proxies": ["10.0.0.0/8"]}}
-        complete["auth"] = {"signup": "invite"}
-        for key in ("s3_bucket", "opensearch_url", "trusted_proxies", "auth.signup"):
+        for key in ("s3_bucket", "opensearch_url", "trusted_proxies"):
             self.assertIn(key, notes(values))
             self.assertNotIn(key, notes({**values, "config": complete}))
 

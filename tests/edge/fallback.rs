@@ -20,16 +20,11 @@ const HELLO: &str = r#"{"hello":{"token":"token","device":"01928374-0000-7000-80
 /// Whether the stream polls.
 const MODES: [bool; 2] = [false, true];
 
-struct SingleNode {
-    is_supported: bool,
-}
+struct SingleNode;
 
 impl Peers for SingleNode {
     fn local_node(&self) -> u64 {
         1
-    }
-    fn is_supported(&self) -> bool {
-        self.is_supported
     }
     fn forward(&self, node: u64, _: String, _: FallbackRequest) -> BoxFuture<'static, Option<FallbackResponse>> {
         panic!("forwarded to node {node}")
@@ -45,9 +40,6 @@ impl Peers for Forwarder {
     fn local_node(&self) -> u64 {
         2
     }
-    fn is_supported(&self) -> bool {
-        true
-    }
     fn forward(&self, _: u64, _: String, request: FallbackRequest) -> BoxFuture<'static, Option<FallbackResponse>> {
         if matches!(request, FallbackRequest::Wait { .. }) {
             self.waiting.send(()).unwrap();
@@ -60,7 +52,7 @@ impl Peers for Forwarder {
 /// The long linger lets a test fetch a close code however slow the machine is.
 fn start(limits: Limits) -> (TestEdge, Arc<Fallback>) {
     let limits = Limits { linger_ms: 60_000, ..limits };
-    let fallback = Fallback::new(SingleNode { is_supported: true }, &[7; 32], &limits);
+    let fallback = Fallback::new(SingleNode, &[7; 32], &limits);
     let edge = TestEdge::with(limits);
     edge.listener.set_fallback(fallback.clone());
     (edge, fallback)
@@ -160,10 +152,8 @@ fn only_allowed_origins_may_open_or_use_a_stream() {
 }
 
 #[test]
-fn there_is_no_fallback_while_it_is_off_or_the_cluster_has_an_older_node() {
+fn there_is_no_fallback_while_it_is_off() {
     let edge = TestEdge::new();
-    assert_eq!(open_status(&edge), 404);
-    edge.listener.set_fallback(Fallback::new(SingleNode { is_supported: false }, &[7; 32], &Limits::default()));
     assert_eq!(open_status(&edge), 404);
 }
 

@@ -7,6 +7,7 @@ mod frames;
 mod heartbeats;
 mod hello;
 mod keep_alive;
+mod leases;
 mod limits;
 mod listener;
 mod many_rooms;

@@ -177,7 +177,7 @@ fn gap_in_room_events_is_reported_as_behind() {
 
 #[test]
 fn inbox_overflow_puts_every_room_behind_until_a_page_reaches_the_head() {
-    let edge = TestEdge::with(Limits { lot_inbox_bytes_max: 2_000, ..Limits::default() });
+    let edge = TestEdge::with(Limits { worker_queue_bytes_max: 2_000, ..Limits::default() });
     let (mut client, connection) = edge.member(user(1), &[room(1), room(2)]);
     edge.broadcast(room(1), vec![message(room(1), 1, "one")]);
     assert_eq!(next_seq(&mut client), 1);
@@ -253,7 +253,7 @@ fn more_rooms_than_the_outbox_holds_frames_can_fall_behind_during_the_initial_sy
 
 #[test]
 fn inbox_overflow_does_not_keep_a_removed_member_subscribed() {
-    let edge = TestEdge::with(Limits { lot_inbox_bytes_max: 2_000, ..Limits::default() });
+    let edge = TestEdge::with(Limits { worker_queue_bytes_max: 2_000, ..Limits::default() });
     let (mut client, _) = edge.member(user(1), &[room(1), room(2)]);
     let events = (1..=10).map(|seq| message(room(1), seq, "much")).collect();
     edge.send_command(WorkerCommand::Batch { room: room(1), events, removed: Some(user(1)) });

@@ -28,7 +28,7 @@ fn start(connection: ConnectionId, head: u64) -> WorkerCommand {
         marks: Vec::new(),
         authors: Vec::new(),
     })));
-    WorkerCommand::Viewer(ViewerCommand::Start { connection, id: 7, has_token: false, subscribed })
+    WorkerCommand::Viewer(ViewerCommand::Start { connection, id: 7, lease: None, subscribed })
 }
 
 fn expect_start(client: &mut Client) {

@@ -1,6 +1,6 @@
 //! Viewers on an I/O worker: anonymous connections, their limits, and the end of subscriptions.
 
-use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{EncodedEvent, Lease, ViewerCommand, WorkerCommand};
 use hubbub::config::limits::Limits;
 use hubbub::edge::{ViewerEvent, WorkerEvent};
 use schema::access::ViewerPolicy;
@@ -8,7 +8,7 @@ use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::server::{Behind, Signal};
 use schema::viewer::{ALL_VIEWERS, FLOATING_REACTIONS, Subscribed, SubscriptionStart, UnsubscribeReason, Unsubscribed};
 use schema::wire::Format;
-use schema::{CloseCode, ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId};
+use schema::{CloseCode, ConnectionId, ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId};
 use serde_json::json;
 
 use crate::edge::heartbeats::expect_heartbeat;
@@ -17,6 +17,10 @@ use crate::support::ws_client::{Client, Received};
 
 /// Grants the next `subscribe` request, for room 1.
 fn grant(edge: &TestEdge, has_token: bool) {
+    grant_lease(edge, has_token.then(Lease::default));
+}
+
+pub(super) fn grant_lease(edge: &TestEdge, lease: Option<Lease>) -> ConnectionId {
     let event = std::iter::repeat_with(|| edge.next_worker_event()).find(|event| !matches!(event, WorkerEvent::Closed { .. }));
     let Some(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, request, .. })) = event else { panic!("no request") };
     let subscribed = EncodedEvent::new(ServerEvent::Subscribed(Box::new(Subscribed {
@@ -34,7 +38,8 @@ fn grant(edge: &TestEdge, has_token: bool) {
         marks: Vec::new(),
         authors: Vec::new(),
     })));
-    edge.send_command(WorkerCommand::Viewer(ViewerCommand::Start { connection, id: request.id, has_token, subscribed }));
+    edge.send_command(WorkerCommand::Viewer(ViewerCommand::Start { connection, id: request.id, lease, subscribed }));
+    connection
 }
 
 fn subscribe(edge: &TestEdge, mut client: Client, has_token: bool) -> Client {

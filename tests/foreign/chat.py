@@ -26,8 +26,8 @@ class Chat:
         with urllib.request.urlopen(request, timeout=30) as answer:
             return json.loads(answer.read() or "null")
 
-    def sign(self, way, name, password):  # way: "signup" or "login"
-        tokens = self.rest("POST", f"/v1/auth/{way}", {"name": name, "password": password, "device": self.device})
+    def sign(self, way, name, password, **more):  # way: "signup" or "login"
+        tokens = self.rest("POST", f"/v1/auth/{way}", {"name": name, "password": password, "device": self.device, **more})
         self.user, self.token = tokens["user"], tokens["access"]
 
     def open(self, level=1, **how):

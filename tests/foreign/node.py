@@ -39,6 +39,7 @@ class Node:
         self.log = open(f"{self.folder.name}.log", "ab")
         self.http, self.admin = free_port(), free_port()
         self.address = f"127.0.0.1:{self.http}"
+        self.is_set_up = False
         self.start()
 
     def start(self):
@@ -46,6 +47,7 @@ class Node:
             "HUBBUB_NODE_DATA_DIR": self.folder.name,
             "HUBBUB_LISTEN_HTTP": self.address,
             "HUBBUB_LISTEN_ADMIN": f"127.0.0.1:{self.admin}",
+            "HUBBUB_AUTH_SIGNUP": "open",
             "HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE": "1000000",
             "HUBBUB_LIMITS_USER_EVENTS_BURST": "10000",
             # A test that reads slowly on purpose is not to be cut off because the machine is slow too.
@@ -65,6 +67,18 @@ class Node:
                 return answer.status == 200
         except OSError:
             return False
+
+    def take_setup_code(self) -> str | None:
+        """Returns the code of the set-up link once. A sign-up that passes it as `invite` becomes the administrator."""
+        if self.is_set_up:
+            return None
+        self.is_set_up = True
+        with open(self.log.name) as log:
+            return next(iter(re.findall(r"/signup#(setup_[\w-]+)", log.read())), None)
+
+    def api_key(self) -> str:
+        environment = os.environ | {"HUBBUB_NODE_DATA_DIR": self.folder.name}
+        return subprocess.check_output([os.environ["HUBBUB_BIN"], "apikey", "create"], env=environment, text=True).strip()
 
     def kill(self):
         self.process.send_signal(signal.SIGKILL)

@@ -361,7 +361,7 @@ class Socket(unittest.TestCase):
 
 
 class OpenRoom(unittest.TestCase):
-    """Has its own node, because opening a room needs the first account, which is the administrator."""
+    """Has its own node, because opening a room needs the administrator, who is the first person."""
 
     def setUp(self):
         self.node = Node()
@@ -369,7 +369,7 @@ class OpenRoom(unittest.TestCase):
 
     def person(self, name):
         person = Person(self.node.address)
-        person.sign("signup", name, "a long canary-q7x")
+        person.sign("signup", name, "a long canary-q7x", invite=self.node.take_setup_code())
         person.open(level=4)
         self.addCleanup(person.socket.close)
         return person
@@ -404,6 +404,17 @@ class OpenRoom(unittest.TestCase):
         viewer.until("authors", lambda names: newcomer.user in [author["user"] for author in names["authors"]])
         owner.rest("PUT", f"/v1/rooms/{room}/access", {"viewers": "closed"})
         self.assertEqual(viewer.until("unsubscribed"), {"room": room, "reason": "closed"})
+
+    def test_a_viewer_renews_an_expiring_token(self):
+        owner, viewer, room = self.person("ann"), self.person("ben"), uuid7()
+        owner.does("create", room, kind="group", settings={"name": "stage"})
+        owner.rest("PUT", f"/v1/rooms/{room}/access", {"viewers": "token"})
+        backend = Person(self.node.address, token=self.node.api_key())
+        short, long = (backend.rest("POST", f"/v1/server/rooms/{room}/viewer-tokens", {"seconds": s})["token"] for s in (8, 600))
+        self.assertEqual(viewer.answer("subscribe", room=room, token=short)[0], "ok")
+        self.assertEqual(viewer.until("token_expiring")["room"], room)
+        self.assertEqual(viewer.refused("renew", room=room, token="forged"), "unauthenticated")
+        self.assertEqual(viewer.answer("renew", room=room, token=long)[0], "ok")
 
     def test_an_anonymous_viewer_gets_a_heartbeat_and_answers(self):
         owner, viewer, room = self.person("ann"), Person(self.node.address), uuid7()

@@ -81,6 +81,8 @@ class Routes(unittest.TestCase):
     def person(self, name):
         person = Person(self.node.address)
         asked = {"name": name, "password": "a long canary-q7x", "device": uuid7(), "display": name.title(), "label": "tests"}
+        if code := self.node.take_setup_code():
+            asked["invite"] = code
         tokens = person.does("signUp", asked, headers={"hubbub-client": "native"})
         person.token, person.user, person.refresh, person.login = tokens["access"], tokens["user"], tokens["refresh"], tokens["login"]
         return person
@@ -213,7 +215,7 @@ class Routes(unittest.TestCase):
         self.assertEqual(ann.does("adminUsers", query={"q": "cat"})["users"], [disabled])
         self.assertEqual(ann.call("assignOwner", {"user": cat.user}, room=workspace)[1]["code"], "bad_request")
         settings = ann.does("updateServerSettings", {"require_recent_sign_in": True})
-        self.assertEqual(settings, {"message_requests": False, "require_recent_sign_in": True})
+        self.assertEqual(settings, {"message_requests": False, "require_recent_sign_in": True, "signup": "open"})
         self.assertEqual(ann.does("serverSettings"), settings)
         self.assertEqual([node["state"] for node in ann.does("clusterStatus")["nodes"]], ["active"])
         ann.called |= cat.called

@@ -28,6 +28,7 @@ before(async () => {
   const env = {
     ...process.env,
     HUBBUB_NODE_DATA_DIR: folder,
+    HUBBUB_AUTH_SIGNUP: 'open',
     HUBBUB_LISTEN_HTTP: `127.0.0.1:${http}`,
     HUBBUB_LISTEN_ADMIN: `127.0.0.1:${admin}`,
   };

@@ -75,7 +75,7 @@ tests! {
     client_json client_msgpack server_json server_msgpack any_json any_msgpack
     block event record peer rest mention markdown search_query document_update image location
     frames handshake fallback http_request token folder_path folder_ignore
-    import_line import_export import_markup incoming_webhook slack_blocks script_webhook model_stream config order
+    import_export import_markup incoming_webhook slack_blocks script_webhook model_stream config order
     store_row store_log journal_log backup history access_log
     link remote wish question
 }

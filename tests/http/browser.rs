@@ -62,24 +62,6 @@ async fn a_wildcard_origin_can_use_tokens_but_not_the_cookie() {
 }
 
 #[tokio::test]
-async fn a_wildcard_origin_can_sign_up_only_after_the_first_account() {
-    for wildcard in ["https://*.shop.example", "*"] {
-        let server = TestApi::with(|_, http| http.origins = vec![wildcard.to_owned(), "https://app.shop.example".to_owned()]).await;
-        let page = [("origin", "https://acorn.shop.example")];
-        let visitor = json!({ "name": "bob", "password": PASSWORD, "device": Uuid::now_v7() });
-        let refused = server.request("POST", "/v1/auth/signup", &page, Some(&visitor)).await;
-        assert_eq!(refused.code(), "forbidden", "{wildcard}");
-        assert!(server.auth.is_setup_required().await.unwrap());
-
-        let operator = json!({ "name": "ada", "password": PASSWORD, "device": Uuid::now_v7() });
-        let first = server.request("POST", "/v1/auth/signup", &[("origin", "https://app.shop.example")], Some(&operator)).await;
-        assert_eq!(first.status, 200, "{first:?}");
-        let second = server.request("POST", "/v1/auth/signup", &page, Some(&visitor)).await;
-        assert_eq!(second.status, 200, "{second:?}");
-    }
-}
-
-#[tokio::test]
 async fn a_cookie_refresh_returns_a_cookie_even_to_a_native_client() {
     let server = TestApi::new().await;
     let (cookie, _) = browser_sign_up(&server, "ada").await;
@@ -165,7 +147,7 @@ async fn every_response_has_the_security_headers() {
         assert_eq!(response.header("x-content-type-options"), Some("nosniff"));
         assert!(response.header("x-request-id").is_some(), "{path}");
     }
-    assert_eq!(server.request("GET", "/v1/me", &[], None).await.header("cache-control"), Some("no-store"));
+    assert_eq!(server.request("GET", "/v1/me", &[], None).await.header("cache-control"), Some("private, no-store"));
 }
 
 #[tokio::test]

@@ -103,7 +103,7 @@ async fn a_signed_in_user_gets_a_ticket() {
     let server = TestApi::new().await;
     let ada = server.sign_up("ada").await;
     let ticket = server.request_as(&ada, "POST", "/v1/auth/ticket", None).await.json();
-    assert_eq!(server.auth.check_ticket(ticket["ticket"].as_str().unwrap()).await.unwrap().user, ada.id);
+    assert_eq!(server.auth.check_ticket(ticket["ticket"].as_str().unwrap()).await.unwrap().identity.user, ada.id);
     assert_eq!(ticket["expires_in_s"], 30);
 }
 

@@ -100,6 +100,8 @@ fn an_invalid_line_stops_the_import_unless_it_is_skipped() {
         "hubbub: line 2: expected ident (column 2); earlier lines were imported into room {}. Fix the line or add --skip-bad, then run the command again\n",
         room.as_str().unwrap()
     );
+    let (notice, error) = error.split_once('\n').unwrap();
+    assert!(notice.starts_with("hubbub: created a new data directory"), "{notice}");
     assert_eq!(error, expected);
     assert_eq!(stored_messages(&data_dir, room.as_str().unwrap()).len(), 1, "the earlier line was imported");
     let resumed = hubbub(&data_dir, &[&["--json"], &arguments[..], &["--skip-bad"]].concat());

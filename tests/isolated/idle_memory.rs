@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::support::edge::TestEdge;
 use crate::support::ws_client::{Client, TIMEOUT, frame};
 use actors::worker_queue::WorkerCommand;
-use actors::{Command, Config, ConnectRequest, Node, Reply};
+use actors::{Config, ConnectRequest, Destination, Node, Submission};
 use axum::Router;
 use hubbub::config::limits::Limits;
 use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, WorkerEvent, WorkerMode};
@@ -182,7 +182,7 @@ impl IdleNode {
         let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
         let (reply_tx, reply_rx) = oneshot::channel();
         let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members[1..].to_vec() };
-        self.node.command(Command { user: members[0], order: header, act: create, reply: Reply::Once(reply_tx) });
+        self.node.submit([Submission { user: members[0], header, act: create, destination: Destination::Caller(reply_tx) }]);
         self.runtime.block_on(reply_rx).unwrap().unwrap();
     }
 
@@ -244,7 +244,7 @@ fn dispatch(node: &Node, runtime: &tokio::runtime::Handle, event: WorkerEvent) {
         }
         WorkerEvent::Left { room, lot: worker, count } => node.unsubscribe(room, worker, count),
         WorkerEvent::Closed { connection, user: Some(user) } => node.detach(user, connection),
-        WorkerEvent::Event { .. } | WorkerEvent::Closed { .. } | WorkerEvent::Viewer(_) => {}
+        WorkerEvent::Event { .. } | WorkerEvent::Renew { .. } | WorkerEvent::Closed { .. } | WorkerEvent::Viewer(_) => {}
     }
 }
 

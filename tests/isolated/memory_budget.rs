@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::{Command, Config, Node, Reply};
+use actors::{Config, Destination, Node, Submission};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::record::{Key, Table};
 use schema::{Cmid, RoomId, RoomKind, RoomSettings, UserId};
@@ -19,7 +19,7 @@ fn held(kind: Kind) -> u64 {
 async fn submit(node: &Node, room: RoomId, cmid: Cmid, act: RoomCommand) -> u64 {
     let (reply_tx, reply_rx) = oneshot::channel();
     let order = RequestHeader { id: 0, room, cmid, after: 0, prev: None };
-    node.command(Command { user: UserId::from_bytes([1; 16]), order, act, reply: Reply::Once(reply_tx) });
+    node.submit([Submission { user: UserId::from_bytes([1; 16]), header: order, act, destination: Destination::Caller(reply_tx) }]);
     reply_rx.await.unwrap().unwrap().seq
 }
 

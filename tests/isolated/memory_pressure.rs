@@ -42,12 +42,12 @@ async fn memory_pressure_rejects_new_sockets_and_reports_the_reason() {
     assert!(server.node.health.live().ok, "memory pressure must not fail liveness");
     assert!(get(&server, "/v1/rooms", "").await.starts_with("http/1.1 401 "), "other requests are answered");
     let (reply_tx, reply_rx) = tokio::sync::oneshot::channel();
-    server.node.node.command(actors::Command {
+    server.node.node.submit([actors::Submission {
         user: UserId::default(),
-        order: schema::client::RequestHeader { id: 0, room: RoomId(Uuid::now_v7()), cmid: Cmid(Uuid::now_v7()), after: 0, prev: None },
+        header: schema::client::RequestHeader { id: 0, room: RoomId(Uuid::now_v7()), cmid: Cmid(Uuid::now_v7()), after: 0, prev: None },
         act: RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() },
-        reply: actors::Reply::Once(reply_tx),
-    });
+        destination: actors::Destination::Caller(reply_tx),
+    }]);
     let refusal = reply_rx.await.unwrap().unwrap_err();
     assert_eq!((refusal.code, refusal.retry_after_ms.is_some()), (ErrorCode::Busy, true));
 }

@@ -3,7 +3,7 @@
 //! The node passes commits to the features in timed batches, whose size depends on the machine's speed. The test makes each post a batch
 //! of its own. The lower quartile leaves out other periodic work; `hubbub-bench regression --only counts` includes it.
 
-use actors::{Command, Reply};
+use actors::{Destination, Submission};
 use loadtest::client::{Received, Socket};
 use schema::client::{ClientEvent, Post, RequestHeader, RoomCommand};
 use schema::{Cmid, RoomId, RoomKind, RoomSettings, ServerEvent, UserId};
@@ -28,7 +28,7 @@ async fn create_room(server: &TestServer, owner: UserId, member: UserId) -> Room
     let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
     let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![member] };
     let (reply_tx, reply_rx) = oneshot::channel();
-    server.node.node.command(Command { user: owner, order: header, act: create, reply: Reply::Once(reply_tx) });
+    server.node.node.submit([Submission { user: owner, header, act: create, destination: Destination::Caller(reply_tx) }]);
     reply_rx.await.unwrap().unwrap();
     room
 }

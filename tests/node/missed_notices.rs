@@ -26,10 +26,10 @@ use crate::support::server::{TestServer, close_code};
 
 const MINUTE_MS: u64 = 60_000;
 /// Only ends a test that hangs.
-const DEADLINE: Duration = Duration::from_secs(60);
+pub(super) const DEADLINE: Duration = Duration::from_secs(60);
 
 /// An `Auth` on the node's store whose clock is behind. It sends no notices.
-async fn auth_in_the_past(node: &Node, behind_ms: &Arc<AtomicU64>) -> Auth {
+pub(super) async fn auth_in_the_past(node: &Node, behind_ms: &Arc<AtomicU64>) -> Auth {
     let behind_ms = behind_ms.clone();
     let clock = move || now_ms() - behind_ms.load(Ordering::SeqCst);
     Auth::open_at(node.reader().records.clone(), Config::default(), Arc::new(clock)).await.unwrap()
@@ -64,7 +64,7 @@ async fn request(socket: &mut Socket, event: &ClientEvent) -> ServerEvent {
     next_outcome(socket).await
 }
 
-async fn is_undisturbed(socket: &mut Socket) -> bool {
+pub(super) async fn is_undisturbed(socket: &mut Socket) -> bool {
     matches!(request(socket, &ClientEvent::Ping(Ping { id: 9 })).await, ServerEvent::Pong(_))
 }
 

@@ -1,5 +1,4 @@
 //! Tests a complete node with its own data, through its real ports.
 
-mod batch_import;
 mod missed_notices;
 mod sign_in;

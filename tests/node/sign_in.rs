@@ -1,10 +1,15 @@
 //! Socket authentication, and closing sockets when a login ends.
 
-use hubbub::auth::{self, SignedIn};
-use loadtest::client::{Api, Socket};
-use schema::CloseCode;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
-use crate::support::auth::{PASSWORD, origin};
+use hubbub::auth::{self, SignedIn};
+use loadtest::client::{Api, Received, Socket};
+use schema::CloseCode;
+use serde_json::{Value, json};
+
+use super::missed_notices::{DEADLINE, auth_in_the_past, is_undisturbed};
+use crate::support::auth::{PASSWORD, access_of, now_ms, origin};
 use crate::support::server::{TestServer, close_code, hello_with_ticket, hello_with_token, receives_ready};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -12,10 +17,10 @@ async fn only_an_access_token_or_unused_ticket_authenticates_a_socket() {
     let server = TestServer::new().await;
     let ada = server.sign_up("ada").await;
     server.connect(&ada).await;
-    let ticket = server.node.auth.ticket(ada.identity).await.unwrap();
+    let ticket = server.node.auth.ticket(access_of(ada.identity)).await.unwrap();
     assert!(receives_ready(&mut server.hello(hello_with_ticket(&ticket)).await).await);
 
-    let unspent = server.node.auth.ticket(ada.identity).await.unwrap();
+    let unspent = server.node.auth.ticket(access_of(ada.identity)).await.unwrap();
     for hello in [
         hello_with_ticket(&ticket),
         hello_with_token(&unspent),
@@ -26,6 +31,25 @@ async fn only_an_access_token_or_unused_ticket_authenticates_a_socket() {
     ] {
         assert_eq!(close_code(server.hello(hello).await).await, CloseCode::Unauthenticated.number());
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_socket_ends_once_the_jwt_and_the_access_token_have_both_expired() {
+    let server = TestServer::new().await;
+    let user = server.sign_up("ada").await.identity.user;
+    let earlier = auth_in_the_past(&server.node.node, &Arc::new(AtomicU64::new(595_000))).await;
+    let short = earlier.issue_access_for_jwt(user, origin(), now_ms() / 1000 - 60).await.unwrap();
+    let long = earlier.issue_access_for_jwt(user, origin(), now_ms() / 1000 + 3_600).await.unwrap();
+    let mut ending = server.hello(hello_with_token(&short.access)).await;
+    let mut lasting = server.hello(hello_with_token(&long.access)).await;
+    assert!(receives_ready(&mut ending).await && receives_ready(&mut lasting).await);
+    let code = loop {
+        if let Some(Received::Closed(code)) = tokio::time::timeout(DEADLINE, ending.receive()).await.unwrap().unwrap() {
+            break code;
+        }
+    };
+    assert_eq!(code, CloseCode::Unauthenticated.number());
+    assert!(is_undisturbed(&mut lasting).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -77,6 +101,30 @@ async fn a_device_signed_out_over_rest_loses_its_socket() {
     let socket = server.connect(&phone).await;
     sign_out(&server, &laptop, &phone).await;
     assert_eq!(close_code(socket).await, CloseCode::Revoked.number());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_encryption_device_outlasts_the_expiry_of_its_login_but_not_its_revocation() {
+    // Every login expires at once, while its access token stays valid.
+    let server = TestServer::with(|config| config.auth.refresh_days = 0).await;
+    let phone = server.sign_up("ada").await;
+    let path = format!("/v1/keys/devices/{}", uuid::Uuid::now_v7());
+    let device = json!({ "keys": r#"{"keys":{"k":"key"}}"#, "pre_keys": {} });
+    // The 204 response has no body, so the decoding error is ignored.
+    let _ = Api::signed_in(server.target(), &phone.access).call::<Value>(hyper::Method::PUT, &path, Some(device.to_string().into())).await;
+    let laptop = server.log_in("ada").await;
+    assert_eq!(count_key_devices(&server, &laptop).await, 1);
+    sign_out(&server, &laptop, &phone).await;
+    assert_eq!(count_key_devices(&server, &laptop).await, 0);
+}
+
+async fn count_key_devices(server: &TestServer, of: &SignedIn) -> usize {
+    let query = json!({ "users": [of.identity.user] });
+    let keys: Value = Api::signed_in(server.target(), &of.access)
+        .call(hyper::Method::POST, "/v1/keys/query", Some(query.to_string().into()))
+        .await
+        .unwrap();
+    keys["users"][0]["devices"].as_array().unwrap().len()
 }
 
 async fn sign_out(server: &TestServer, by: &SignedIn, target: &SignedIn) {

@@ -13,7 +13,7 @@ use store::ephemeral::{FallbackEphemeral, Memory, Redis, RedisConfig};
 use store::{Records, SimStore};
 use uuid::Uuid;
 
-use crate::support::auth::{PASSWORD, origin, sign_up_request};
+use crate::support::auth::{PASSWORD, access_of, origin, sign_up_request};
 
 struct Server {
     port: u16,
@@ -73,7 +73,7 @@ impl Node {
         let redis = Redis::new(&config).expect("the URL is valid");
         let ephemeral = Arc::new(FallbackEphemeral::new(Arc::new(redis), Memory::new()));
         // Long enough that the budget never refills during a test, however slow.
-        let config = Config { account_interval_ms: 3_600_000, ..Config::default() };
+        let config = Config { signup: hubbub::auth::SignUpPolicy::Open, account_interval_ms: 3_600_000, ..Config::default() };
         let auth = Auth::open_with_ephemeral(records.clone(), ephemeral.clone(), config).await.expect("sign-in opens");
         let node = Self { auth, ephemeral };
         node.wait_for_redis().await;
@@ -91,11 +91,11 @@ impl Node {
     /// Checks that a user can sign in and redeem a ticket once.
     async fn assert_serves(&self) {
         let ada = self.log_in(PASSWORD).await.expect("ada signs in").identity;
-        let ticket = self.auth.ticket(ada).await.expect("a ticket is issued");
+        let ticket = self.auth.ticket(access_of(ada)).await.expect("a ticket is issued");
         self.assert_single_use(&ticket, ada).await;
     }
     async fn assert_single_use(&self, ticket: &str, identity: Identity) {
-        assert_eq!(self.auth.check_ticket(ticket).await, Ok(identity));
+        assert_eq!(self.auth.check_ticket(ticket).await, Ok(access_of(identity)));
         assert_eq!(self.auth.check_ticket(ticket).await, Err(ErrorCode::Unauthenticated));
     }
 }
@@ -111,7 +111,7 @@ async fn cluster() -> (Server, [Node; 2], Identity) {
 /// Checks that a ticket from either node works on the other.
 async fn assert_tickets_shared(nodes: &[Node; 2], ada: Identity) {
     for (issuer, redeemer) in [(0, 1), (1, 0)] {
-        let ticket = nodes[issuer].auth.ticket(ada).await.expect("a ticket is issued");
+        let ticket = nodes[issuer].auth.ticket(access_of(ada)).await.expect("a ticket is issued");
         nodes[redeemer].assert_single_use(&ticket, ada).await;
         assert_eq!(nodes[issuer].auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
     }
@@ -140,7 +140,7 @@ async fn sign_in_survives_redis_faults() {
     for (name, inject, heal) in faults {
         println!("{name}");
         assert_tickets_shared(&nodes, ada).await;
-        let issued_before = nodes[0].auth.ticket(ada).await.expect("a ticket is issued");
+        let issued_before = nodes[0].auth.ticket(access_of(ada)).await.expect("a ticket is issued");
         inject(&mut server);
         nodes[0].assert_single_use(&issued_before, ada).await;
         for node in &nodes {

@@ -1,6 +1,6 @@
 //! The configuration reference, from the doc comments and defaults of the section structs.
 
-use hubbub::config::{Additions, Config, standard_key};
+use hubbub::config::{Additions, Config};
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
@@ -46,7 +46,7 @@ fn the_page_is_current() {
     for (section, keys) in defaults.as_object().unwrap() {
         let schema = &schema["properties"][section];
         let keys = keys.as_object().unwrap().iter().map(|(key, default)| Setting {
-            name: format!("{section}.{}", standard_key(section, key)),
+            name: format!("{section}.{key}"),
             default: default.to_string(),
             description: description(&schema["properties"][key]),
         });

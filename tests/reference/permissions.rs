@@ -65,6 +65,7 @@ const ROOM_ACTIONS: &[(Action, &str, &str)] = &[
     (Action::SetRetention, "dgcw", "Set the maximum age of all messages"),
     (Action::CreateRoom, "dgw", "Create the room"),
     (Action::Join, "c", "Join a public channel, as a workspace member"),
+    (Action::Rejoin, "dgcw", "Join again as a member, which changes nothing"),
     (Action::Leave, "dgcw", "Leave"),
     (Action::Invite { role: Role::Member }, "dgcw", "Add a member or guest"),
     (Action::Invite { role: Role::Moderator }, "dgcw", "Add a moderator"),

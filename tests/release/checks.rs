@@ -13,6 +13,8 @@ use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// The longest job removes 257 files, which can take over half a minute on a busy machine.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Deserialize)]
 pub struct Check {
@@ -54,7 +56,7 @@ impl Replayer {
 
     /// Repeats a GET request until it matches, because indexes and jobs catch up after a start.
     pub async fn replay(&self, check: &Check, bearer: Option<&str>) -> Result<(), String> {
-        let deadline = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         loop {
             let result = self.attempt(check, bearer).await;
             if result.is_ok() || check.method != "GET" || Instant::now() > deadline {

@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use super::fixture::{BINARY, Fixture, RELEASES, succeed};
+use crate::access::eventually;
 
 /// The first release had neither encryption at rest nor an erasure ledger.
 fn later_releases() -> &'static [&'static str] {
@@ -33,7 +34,7 @@ async fn a_released_encrypted_data_directory_opens() {
 async fn a_released_backup_restores() {
     for release in RELEASES {
         let fixture = Fixture::unpack(release, "backup");
-        succeed(&mut restore(&fixture));
+        succeed(restore(&fixture).arg("--no-ledger"));
         fixture.verify().await;
     }
 }
@@ -42,7 +43,7 @@ async fn a_released_backup_restores() {
 async fn a_released_encrypted_backup_restores() {
     for release in later_releases() {
         let fixture = Fixture::unpack(release, "encrypted-backup");
-        succeed(&mut restore(&fixture));
+        succeed(restore(&fixture).arg("--no-ledger"));
         fixture.verify().await;
     }
 }
@@ -64,6 +65,16 @@ async fn a_released_job_finishes_erasing_a_tenant() {
         let fixture = Fixture::unpack(release, "jobs");
         let node = fixture.start().await;
         fixture.replay(&node, "jobs").await;
+    }
+}
+
+#[tokio::test]
+async fn a_released_restore_keeps_outbound_deliveries_paused() {
+    for release in &RELEASES[5..] {
+        let fixture = Fixture::unpack(release, "restored");
+        let node = fixture.start().await;
+        fixture.replay(&node, "restored").await;
+        eventually("the node warns of the pause", async || fixture.log().contains("hubbub outbound resume")).await;
     }
 }
 

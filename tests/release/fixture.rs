@@ -22,7 +22,7 @@ use self::checks::{Check, Replayer, is_subset, totp};
 
 pub const BINARY: &str = env!("CARGO_BIN_EXE_hubbub");
 /// The directories in `tests/release`, oldest first.
-pub const RELEASES: &[&str] = &["f27fe53", "a2615025", "c6a075ac", "21e59790", "d0518bf8"];
+pub const RELEASES: &[&str] = &["f27fe53", "a2615025", "c6a075ac", "21e59790", "d0518bf8", "de634bc3"];
 const PASSWORD: &str = "release fixture password";
 
 #[derive(Deserialize)]
@@ -57,7 +57,8 @@ pub struct Fixture {
 impl Fixture {
     /// `name` is that of an archive, such as `embedded`, `backup` or `cql`.
     pub fn unpack(release: &str, name: &str) -> Self {
-        let (archive, directory) = (recorded(release, &format!("{name}.tar.gz")), tempfile::tempdir().unwrap());
+        let archive = PathBuf::from(format!("tests/release/{release}/{name}.tar.gz"));
+        let directory = tempfile::tempdir().unwrap();
         succeed(Command::new("tar").arg("-xzf").arg(&archive).arg("-C").arg(directory.path()));
         let manifest = read_json(&directory.path().join("manifest.json"));
         let mut keys = process::unbounded_keys();
@@ -148,11 +149,6 @@ impl Fixture {
             assert_eq!(page["events"][0]["body"]["message"]["text"], "after the upgrade");
         }
     }
-}
-
-/// The path of a release's fixture file.
-pub fn recorded(release: &str, name: &str) -> PathBuf {
-    Path::new("tests/release").join(release).join(name)
 }
 
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> T {

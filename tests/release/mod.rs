@@ -2,10 +2,8 @@
 
 mod data;
 pub mod fixture;
-mod interface;
 mod layers;
-mod openapi;
+mod peer_errors;
 mod repair;
-mod sentences;
 mod shared_store;
 mod stored_kinds;

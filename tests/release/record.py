@@ -1,13 +1,13 @@
-"""Records the stored data and the interface of a release, for the tests in this directory. See README.md."""
+"""Records the stored data of a release, for the tests in this directory. See README.md."""
 
 import argparse
 import tempfile
 from pathlib import Path
 
-from recorder import cluster, data, halt, interface, jobs, ledger, load
+from recorder import cluster, data, halt, jobs, ledger, load, restored
 
-SCENARIOS = {"ledger": ledger.record, "jobs": jobs.record, "halted": halt.record, "cluster": cluster.record}
-PARTS = ["interface", "embedded", "encrypted", "cql", *SCENARIOS, "load"]
+SCENARIOS = {"ledger": ledger.record, "jobs": jobs.record, "restored": restored.record, "halted": halt.record, "cluster": cluster.record}
+PARTS = ["embedded", "encrypted", "cql", *SCENARIOS, "load"]
 
 
 def main() -> None:
@@ -24,9 +24,7 @@ def main() -> None:
     output.mkdir(parents=True, exist_ok=True)
     for part in arguments.only or PARTS:
         with tempfile.TemporaryDirectory() as work:
-            if part == "interface":
-                interface.record(binary, bench, source, output)
-            elif part in SCENARIOS:
+            if part in SCENARIOS:
                 SCENARIOS[part](binary, output, Path(work))
             elif part == "load":
                 load.record(binary, bench, output, Path(work))

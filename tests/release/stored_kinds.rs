@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use schema::level::Capability;
+use schema::level::NEW_STORED_KINDS;
 use schema::record::Table;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
@@ -45,14 +45,14 @@ fn stored_kinds() -> BTreeSet<String> {
 
 #[test]
 fn a_stored_kind_that_the_previous_release_lacks_belongs_to_the_new_level() {
-    let released: BTreeSet<&str> = include_str!("d0518bf8/stored-kinds.txt").lines().collect();
-    let declared = Capability::CURRENT.stored_kinds();
+    let released: BTreeSet<&str> = include_str!("de634bc3/stored-kinds.txt").lines().collect();
+    let declared = NEW_STORED_KINDS;
     let kinds = stored_kinds();
     let added: Vec<&str> = kinds.iter().map(String::as_str).filter(|kind| !released.contains(kind)).collect();
     assert_eq!(
         BTreeSet::from_iter(&added),
         BTreeSet::from_iter(declared),
-        "list new kinds under the last capability in schema/src/level.rs, and write them only once `Ring::supports` it"
+        "list new kinds in `NEW_STORED_KINDS` of schema/src/level.rs, and write them only once `Ring::supports` it"
     );
 }
 

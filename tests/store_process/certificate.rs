@@ -29,7 +29,7 @@ async fn certificate_is_renewed_and_the_metric_shows_the_one_in_use() {
     const YEAR_2045: f64 = 2_366_841_600.0;
     let folder = tempfile::tempdir().unwrap();
     let (chain, key) = (folder.path().join("chain.pem"), folder.path().join("key.pem"));
-    let first = write_certificate_until(folder.path(), "400101000000Z");
+    let first = write_certificate_until(folder.path(), 2040);
     let admin = process::free_address().unwrap();
     let arguments = vec![format!("--tls-cert={}", chain.display()), format!("--tls-key={}", key.display()), format!("--admin={admin}")];
     let mut store = StoreProcess::start_with(&folder.path().join("store"), arguments);
@@ -37,7 +37,7 @@ async fn certificate_is_renewed_and_the_metric_shows_the_one_in_use() {
     assert_eq!(expiry().await, YEAR_2040);
 
     let renewal = tempfile::tempdir().unwrap();
-    let second = write_certificate_until(renewal.path(), "450101000000Z");
+    let second = write_certificate_until(renewal.path(), 2045);
     std::fs::copy(renewal.path().join("chain.pem"), chain).unwrap();
     store.hang_up("failed to reload the TLS certificate");
     assert!(serves(store.address, &first));

@@ -20,6 +20,7 @@ pub struct TestApi {
     pub address: SocketAddr,
     pub auth: Auth,
     pub node: Node,
+    setup: super::auth::FirstSignUp,
     _web: tempfile::TempDir,
 }
 
@@ -55,7 +56,7 @@ impl TestApi {
         std::fs::write(web.path().join("index.html"), "<!doctype html><title>Hubbub</title>").unwrap();
         std::fs::write(web.path().join("assets/app-1a2b.js"), "export {}").unwrap();
         std::fs::write(web.path().join(".env"), "SECRET=1").unwrap();
-        let mut auth = auth::Config { passwords_waiting_max: 1000, ..auth::Config::default() };
+        let mut auth = auth::Config { signup: auth::SignUpPolicy::Open, passwords_waiting_max: 1000, ..auth::Config::default() };
         let mut http = Config { web_dir: Some(web.path().to_owned()), ..http_config() };
         change(&mut auth, &mut http);
         let TestRouter { auth, node, router } = TestRouter::start(auth, http, directory).await;
@@ -68,7 +69,7 @@ impl TestApi {
         let address = listener.local_addr().unwrap();
         let service = with_peer.into_make_service_with_connect_info::<SocketAddr>();
         tokio::spawn(async move { axum::serve(listener, service).await });
-        Self { address, auth, node, _web: web }
+        Self { address, auth, node, setup: super::auth::FirstSignUp::default(), _web: web }
     }
 
     pub fn origin(&self) -> String {
@@ -118,8 +119,10 @@ impl TestApi {
         self.request(method, path, &[("authorization", &format!("Bearer {}", user.access))], body).await
     }
 
+    /// The first user becomes the administrator.
     pub async fn sign_up(&self, name: &str) -> User {
-        let body = json!({ "name": name, "password": PASSWORD, "device": Uuid::now_v7() });
+        let invite = self.setup.code(&self.auth).await;
+        let body = json!({ "name": name, "password": PASSWORD, "device": Uuid::now_v7(), "invite": invite });
         let response = self.request("POST", "/v1/auth/signup", &[("hubbub-client", "native")], Some(&body)).await;
         assert_eq!(response.status, 200, "{response:?}");
         let tokens: rest::Tokens = serde_json::from_str(&response.body).unwrap();

@@ -2,11 +2,11 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use hubbub::auth::{Auth, Config, Error, Origin, SignedIn};
-use schema::rest::SignUp;
+use hubbub::auth::{Access, Auth, Config, Error, Identity, Origin, SignUpPolicy, SignedIn};
+use schema::rest::{SignUp, SignUpMode};
 use schema::{DeviceId, ErrorCode};
 use store::{Records, SimStore};
 use uuid::Uuid;
@@ -20,6 +20,7 @@ pub struct TestAuth {
     pub store: SimStore,
     ahead_ms: Arc<AtomicU64>,
     config: Config,
+    setup: FirstSignUp,
 }
 
 impl TestAuth {
@@ -27,13 +28,17 @@ impl TestAuth {
         Self::with(Config { passwords_waiting_max: 1000, ..Config::default() }).await
     }
 
-    pub async fn with(config: Config) -> Self {
+    /// Sign-up is open unless `config` chooses a policy.
+    pub async fn with(mut config: Config) -> Self {
+        if config.signup == SignUpPolicy::Auto {
+            config.signup = SignUpPolicy::Open;
+        }
         loadtest::process::raise_open_files();
         let store = SimStore::default();
         let records: Arc<dyn Records> = Arc::new(store.clone());
         let ahead_ms = Arc::new(AtomicU64::new(0));
         let auth = open(&records, &config, &ahead_ms).await;
-        Self { auth, records, store, ahead_ms, config }
+        Self { auth, records, store, ahead_ms, config, setup: FirstSignUp::default() }
     }
 
     /// Opens a second `Auth` on the same store, as a restarted or different node would.
@@ -41,12 +46,18 @@ impl TestAuth {
         open(&self.records, &self.config, &self.ahead_ms).await
     }
 
+    /// Like `restarted`, with another value of `auth.signup`.
+    pub async fn restarted_with(&self, signup: SignUpPolicy) -> Auth {
+        open(&self.records, &Config { signup, ..self.config.clone() }, &self.ahead_ms).await
+    }
+
     pub fn advance_ms(&self, by: u64) {
         self.ahead_ms.fetch_add(by, Ordering::SeqCst);
     }
 
+    /// The first user of an open installation becomes its administrator.
     pub async fn sign_up(&self, name: &str) -> Result<SignedIn, Error> {
-        self.auth.sign_up(sign_up_request(name), origin()).await
+        self.auth.sign_up(SignUp { invite: self.setup.code(&self.auth).await, ..sign_up_request(name) }, origin()).await
     }
 
     pub async fn log_in(&self, name: &str, password: &str) -> Result<SignedIn, Error> {
@@ -68,8 +79,26 @@ async fn open(records: &Arc<dyn Records>, config: &Config, ahead_ms: &Arc<Atomic
     Auth::open_at(records.clone(), config.clone(), Arc::new(clock)).await.unwrap()
 }
 
+/// Gives the set-up code to the first sign-up of an open installation.
+#[derive(Default)]
+pub struct FirstSignUp(AtomicBool);
+
+impl FirstSignUp {
+    pub async fn code(&self, auth: &Auth) -> Option<String> {
+        if self.0.swap(true, Ordering::SeqCst) || auth.signup_mode().await != Ok(SignUpMode::Open) {
+            return None;
+        }
+        auth.setup_code().await.ok().flatten()
+    }
+}
+
 pub fn sign_up_request(name: &str) -> SignUp {
     SignUp { name: name.into(), display: String::new(), password: PASSWORD.into(), device: device(), label: String::new(), invite: None }
+}
+
+/// The access of a login that lasts until it is revoked.
+pub fn access_of(identity: Identity) -> Access {
+    Access { identity, lease: Default::default() }
 }
 
 pub fn now_ms() -> u64 {

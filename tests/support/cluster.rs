@@ -79,6 +79,16 @@ impl Node {
         self.envs["HUBBUB_CLUSTER_LISTEN"].parse().unwrap()
     }
 
+    /// The code of the newest set-up link in the log. A sign-up that passes it as `invite` becomes the administrator.
+    pub fn setup_code(&self) -> serde_json::Value {
+        let mut code = None;
+        until("the node logs a set-up link", || {
+            code = self.log().rsplit_once("/signup#").and_then(|(_, rest)| Some(rest.split_once('"')?.0.to_owned()));
+            code.is_some()
+        });
+        code.into()
+    }
+
     pub fn kill(&mut self) {
         self.child = None;
     }
@@ -199,6 +209,7 @@ impl ProcessCluster {
         let (http, admin, listen) = (free_address().unwrap(), free_address().unwrap(), free_address().unwrap());
         let envs = [
             ("HUBBUB_NODE_DATA_DIR", folder.join("data").display().to_string()),
+            ("HUBBUB_AUTH_SIGNUP", "open".into()),
             ("HUBBUB_NODE_DRAIN_MS", "200".into()),
             ("HUBBUB_LISTEN_HTTP", http.to_string()),
             ("HUBBUB_LISTEN_ADMIN", admin.to_string()),

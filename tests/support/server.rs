@@ -34,8 +34,8 @@ impl TestServer {
         config.node.data_dir = data.path().join("data");
         config.listen.http.set_port(0);
         config.listen.admin.set_port(0);
-        config.edge.lots = 1;
-        Self { node: app::start(&config).await.unwrap(), _data: data }
+        config.edge.io_workers = 1;
+        Self { node: app::start_with(&config, &Default::default()).await.unwrap(), _data: data }
     }
 
     pub async fn sign_up(&self, name: &str) -> SignedIn {

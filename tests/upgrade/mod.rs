@@ -1,6 +1,5 @@
-//! Upgrades a three-node cluster under load: from the previous release node by node, and from an older one with all nodes stopped. Run it
-//! with `cargo xtask compat`, which builds each release and passes it in `HUBBUB_RELEASED_BIN`, with its feature level in
-//! `HUBBUB_RELEASED_LEVEL`.
+//! Upgrades a three-node cluster from the previous release under load. Run it with `cargo xtask compat`, which builds that release and
+//! passes it in `HUBBUB_RELEASED_BIN`.
 
 mod rollout;
 
@@ -15,22 +14,42 @@ use loadtest::scenario::Scenario;
 use rollout::Rollout;
 use tokio::sync::Notify;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn on_the_store_process() {
-    check_upgrade(Database::default()).await;
+#[derive(Clone, Copy)]
+enum Procedure {
+    Rolling,
+    Stopped,
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn on_cassandra() {
+async fn on_the_store_process_node_by_node() {
+    check_upgrade(Database::default(), Procedure::Rolling).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn on_the_store_process_with_all_nodes_stopped() {
+    check_upgrade(Database::default(), Procedure::Stopped).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn on_cassandra_node_by_node() {
+    check_upgrade(cassandra(), Procedure::Rolling).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn on_cassandra_with_all_nodes_stopped() {
+    check_upgrade(cassandra(), Procedure::Stopped).await;
+}
+
+fn cassandra() -> Database {
     let contact_points = std::env::var("HUBBUB_CQL").expect("HUBBUB_CQL is set").split(',').map(str::to_owned).collect();
-    check_upgrade(Database { contact_points, ..Database::default() }).await;
+    Database { contact_points, ..Database::default() }
 }
 
-async fn check_upgrade(database: Database) {
+async fn check_upgrade(database: Database, procedure: Procedure) {
     let directory = tempfile::tempdir().unwrap();
     let rollout = Rollout::start(directory.path(), database).await.unwrap();
     let result = async {
-        upgrade_under_load(&rollout, &directory.path().join("history")).await?;
+        upgrade_under_load(&rollout, procedure, &directory.path().join("history")).await?;
         rollout.check_downgrade().await
     };
     if let Err(error) = result.await {
@@ -38,7 +57,7 @@ async fn check_upgrade(database: Database) {
     }
 }
 
-async fn upgrade_under_load(rollout: &Rollout, history: &Path) -> Result<()> {
+async fn upgrade_under_load(rollout: &Rollout, procedure: Procedure, history: &Path) -> Result<()> {
     let addresses = rollout.cluster.addresses().await?;
     let options = Options {
         addresses: addresses.clone(),
@@ -59,10 +78,9 @@ async fn upgrade_under_load(rollout: &Rollout, history: &Path) -> Result<()> {
     };
     let upgrade = async {
         load_started.notified().await;
-        if rollout.is_rolling {
-            rollout.upgrade_node_by_node().await?
-        } else {
-            rollout.upgrade_with_all_nodes_stopped().await?
+        match procedure {
+            Procedure::Rolling => rollout.upgrade_node_by_node().await?,
+            Procedure::Stopped => rollout.upgrade_with_all_nodes_stopped().await?,
         }
         options.stop.request();
         Ok(())

@@ -9,7 +9,7 @@ use loadtest::cluster::{ClusterSpec, Database, LocalCluster};
 use loadtest::process;
 use loadtest::run::MonitoredNode;
 use loadtest::scenario::FaultKind;
-use schema::level::{Capability, FeatureLevel, OUTDATED_NODE};
+use schema::level::{Capability, FeatureLevel};
 
 const CURRENT: &str = env!("CARGO_BIN_EXE_hubbub");
 const FEATURE_LEVEL: &str = "hubbub_cluster_feature_level";
@@ -20,12 +20,9 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub struct Rollout {
     pub cluster: Arc<LocalCluster>,
-    /// Whether the release is the previous one.
-    pub is_rolling: bool,
     released: PathBuf,
     /// The symbolic link that every process starts from. Repointing it is like installing a package.
     installed: PathBuf,
-    released_level: FeatureLevel,
     uses_cql: bool,
 }
 
@@ -33,16 +30,13 @@ impl Rollout {
     /// Starts the store and three nodes on the released binary.
     pub async fn start(directory: &Path, database: Database) -> Result<Self> {
         let released = PathBuf::from(std::env::var_os("HUBBUB_RELEASED_BIN").context("run this test with `cargo xtask compat`")?);
-        let released_level = FeatureLevel(std::env::var("HUBBUB_RELEASED_LEVEL")?.parse()?);
         let installed = directory.join("hubbub");
         std::os::unix::fs::symlink(&released, &installed)?;
         let keys = process::unbounded_keys().into_iter().map(|(section, key, value)| (section.into(), key.into(), value)).collect();
         let uses_cql = database.is_configured();
         let cluster =
             LocalCluster::start(&installed, directory, ClusterSpec { nodes: 3, keys, database, ..ClusterSpec::default() }).await?;
-        let version = cluster.nodes()[0].version().context("the release has no version")?.to_owned();
-        let is_rolling = Capability::PREVIOUS.is_in(&released_level.advertise(version.trim_start_matches("hubbub ")));
-        Ok(Self { cluster: Arc::new(cluster), is_rolling, released, installed, released_level, uses_cql })
+        Ok(Self { cluster: Arc::new(cluster), released, installed, uses_cql })
     }
 
     pub async fn upgrade_node_by_node(&self) -> Result<()> {
@@ -59,7 +53,7 @@ impl Rollout {
             (2, self.released.as_path(), FaultKind::Kill, "node 3 killed and restarted on the release"),
             (2, current, FaultKind::Restart, "node 3 upgraded"),
         ] {
-            let highest = f64::from(self.released_level.0) * nodes.len() as f64;
+            let highest = f64::from(Capability::PREVIOUS.level().0) * nodes.len() as f64;
             ensure!(self.cluster.metric(FEATURE_LEVEL).await? <= highest, "the feature level rose before the step: {step}");
             self.install(binary)?;
             nodes[node].inject_fault(stop, Duration::ZERO).await.context(step)?;
@@ -68,34 +62,16 @@ impl Rollout {
         self.wait_for_current_level().await
     }
 
-    /// First tries each step beside the running nodes. It must be refused, and leave the release working.
+    /// The nodes are killed, so the new build also recovers the release's journals.
     pub async fn upgrade_with_all_nodes_stopped(&self) -> Result<()> {
         let nodes = self.cluster.nodes();
         self.wait_for_load("all nodes run the release").await?;
-        // A keyspace that has every table needs no migration, so only the node refuses.
-        if !self.uses_cql || self.released_level < FeatureLevel::SCALABLE_FEATURES {
-            expect_refusal(self.upgrade_store().await)?;
-            self.install(&self.released)?;
-            self.start_store().await?;
-            self.wait_for_load("the new store was refused").await?;
-        } else {
-            self.upgrade_store().await?;
-            self.install(Path::new(CURRENT))?;
-            expect_refusal(nodes[0].inject_fault(FaultKind::Restart, Duration::ZERO).await)?;
-            self.install(&self.released)?;
-            nodes[0].restart().await?;
-            self.wait_for_load("the new node was refused").await?;
-        }
         for node in &nodes {
             node.process().await?.kill()?;
         }
         self.upgrade_store().await?;
-        // A majority is enough, and the store then refuses the last member's old binary.
-        tokio::try_join!(nodes[0].restart(), nodes[1].restart())?;
-        self.install(&self.released)?;
-        ensure!(nodes[2].restart().await.is_err(), "the release started beside upgraded nodes");
-        self.install(Path::new(CURRENT))?;
-        nodes[2].restart().await?;
+        // They start together, because none is ready without a quorum.
+        tokio::try_join!(nodes[0].restart(), nodes[1].restart(), nodes[2].restart())?;
         self.wait_for_current_level().await
     }
 
@@ -121,13 +97,9 @@ impl Rollout {
         self.cluster.wait_until_settled().await
     }
 
+    /// Installs this build, and migrates the keyspace or restarts the store process.
     async fn upgrade_store(&self) -> Result<()> {
         self.install(Path::new(CURRENT))?;
-        self.start_store().await
-    }
-
-    /// Migrates the keyspace, or restarts the store process, with the installed binary.
-    async fn start_store(&self) -> Result<()> {
         if !self.uses_cql {
             return self.cluster.restart_store().await;
         }
@@ -152,12 +124,6 @@ impl Rollout {
         println!("ok: {step}");
         Ok(())
     }
-}
-
-fn expect_refusal(step: Result<()>) -> Result<()> {
-    let error = step.err().context("the step succeeded beside an outdated node")?;
-    ensure!(format!("{error:#}").contains(OUTDATED_NODE), "{error:#}");
-    Ok(())
 }
 
 async fn wait_for_metric(node: &MonitoredNode, name: &str, minimum: f64) -> Result<()> {

@@ -122,7 +122,7 @@ function reduceToChat(sdk, stage) {
   const entries = Object.values(exports).flatMap((entry) => (typeof entry === 'string' ? entry : Object.values(entry)));
   const needed = new Set(entries.map((entry) => join(stage, entry)));
   for (const file of needed) {
-    for (const [, , path] of readFileSync(file, 'utf8').matchAll(IMPORT)) {
+    for (const [, , path = ''] of readFileSync(file, 'utf8').matchAll(IMPORT)) {
       if (libraries.includes(path)) throw new Error(`${file} imports ${path}, which @hubbub/chat must not need`);
       if (path.startsWith('.')) needed.add(join(dirname(file), file.endsWith('.d.ts') ? path.replace(/\.js$/, '.d.ts') : path));
     }

@@ -18,22 +18,22 @@ pub struct Options {
     #[arg(long, value_name = "NAME", value_delimiter = ',', num_args = 0..)]
     peers: Option<Vec<String>>,
     /// Run the regression checks: CPU ratios for delivery and reconnection, idle memory, unstable connections, counts
-    #[arg(long = "regression", alias = "guards", conflicts_with_all = ["peers", "json"])]
-    guards: bool,
+    #[arg(long, conflicts_with_all = ["peers", "json"])]
+    regression: bool,
     /// Run realistic traffic with every feature on: users per core and the cost of each feature
-    #[arg(long, conflicts_with_all = ["peers", "guards"])]
+    #[arg(long, conflicts_with_all = ["peers", "regression"])]
     realistic: bool,
     /// Run one open room with many viewers, and the same load on Centrifugo, which is downloaded
-    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic"])]
+    #[arg(long, conflicts_with_all = ["peers", "regression", "realistic"])]
     audience: bool,
     /// Count instructions, allocations, system calls and context switches per post and per connection
-    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience"])]
+    #[arg(long, conflicts_with_all = ["peers", "regression", "realistic", "audience"])]
     counts: bool,
     /// Offer up to four times the capacity to one node, to three and to Centrifugo, which is downloaded
-    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience", "counts"])]
+    #[arg(long, conflicts_with_all = ["peers", "regression", "realistic", "audience", "counts"])]
     overload: bool,
     /// Add, remove and restart nodes behind nginx under steady traffic
-    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience", "counts", "overload"])]
+    #[arg(long, conflicts_with_all = ["peers", "regression", "realistic", "audience", "counts", "overload"])]
     elasticity: bool,
     /// Further arguments for `hubbub-bench` (see `-- --help`)
     #[arg(last = true)]
@@ -45,7 +45,7 @@ pub fn run(options: &Options) -> Result<()> {
     let mut bench = binaries.bench();
     match &options.peers {
         Some(only) => bench.arg("peers").args(peers::arguments(only)?),
-        None if options.guards => bench.arg("regression").args(peers::arguments(&["bun".to_owned()])?),
+        None if options.regression => bench.arg("regression").args(peers::arguments(&["bun".to_owned()])?),
         None if options.realistic => bench.arg("realistic"),
         None if options.audience => bench.arg("audience").args(peers::arguments(&["centrifugo".to_owned()])?),
         None if options.overload => bench.arg("overload").args(peers::arguments(&["centrifugo".to_owned()])?),

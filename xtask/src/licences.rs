@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
+use spdx::{Expression, ParseMode};
 
 use crate::run;
 
@@ -97,45 +98,8 @@ fn npm(lock: &str) -> Result<Vec<Package>> {
 
 /// Evaluates an SPDX expression: one side of every OR and both sides of every AND must be allowed. `/` is the legacy spelling of OR.
 fn is_allowed(expression: &str) -> bool {
-    let spaced = expression.replace('(', " ( ").replace(')', " ) ").replace('/', " OR ").replace(" WITH ", "\u{1}");
-    let tokens: Vec<&str> = spaced.split_whitespace().collect();
-    let mut at = 0;
-    let verdict = parse_or(&tokens, &mut at);
-    verdict && at == tokens.len()
-}
-
-fn parse_or(tokens: &[&str], at: &mut usize) -> bool {
-    let mut verdict = parse_and(tokens, at);
-    while tokens.get(*at) == Some(&"OR") {
-        *at += 1;
-        verdict |= parse_and(tokens, at);
-    }
-    verdict
-}
-
-fn parse_and(tokens: &[&str], at: &mut usize) -> bool {
-    let mut verdict = parse_term(tokens, at);
-    while tokens.get(*at) == Some(&"AND") {
-        *at += 1;
-        verdict &= parse_term(tokens, at);
-    }
-    verdict
-}
-
-fn parse_term(tokens: &[&str], at: &mut usize) -> bool {
-    let Some(token) = tokens.get(*at) else {
-        // The expression is truncated. Move past its end, so that the whole expression is rejected.
-        *at = usize::MAX;
-        return false;
-    };
-    *at += 1;
-    if *token != "(" {
-        return ALLOWED.contains(&token.replace('\u{1}', " WITH ").as_str());
-    }
-    let verdict = parse_or(tokens, at);
-    let closed = tokens.get(*at) == Some(&")");
-    *at = at.saturating_add(1);
-    verdict && closed
+    let mode = ParseMode { allow_imprecise_license_names: false, ..ParseMode::LAX };
+    Expression::parse_mode(expression, mode).is_ok_and(|parsed| parsed.evaluate(|licence| ALLOWED.contains(&licence.to_string().as_str())))
 }
 
 #[cfg(test)]

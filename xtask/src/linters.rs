@@ -1,4 +1,5 @@
-//! Linters for everything but Rust. They cover the whole repository; `.lintignore` and `ruff.toml` list the files that predate them.
+//! Linters for TypeScript, Python, Dart, shell scripts and the workflows. `.lintignore` and `ruff.toml` list the files that predate them.
+//! Kotlin's linter is part of its Maven build, in the stage `clients/packages`.
 
 use std::process::Command;
 

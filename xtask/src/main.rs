@@ -39,17 +39,14 @@ enum Task {
     Up(up::Options),
     /// Run the checks and tests (see --quick, --all and --list)
     Test(test::Options),
-    /// Test against every release: its SDK, its load harness and an upgrade under load
+    /// Upgrade a cluster from the previous release under load
     Compat,
     /// Run formatters, linters and repository checks without changing files
     Check,
     /// Regenerate files, apply lint fixes and format the code
     Fix,
-    /// Check repository rules: imports, pure cores, file lengths, generated files, the Rust interface
+    /// Check repository rules: imports, pure cores, file lengths and generated files
     Tidy,
-    /// Record the public Rust interface of a release, or compare a source tree with one
-    #[command(subcommand)]
-    RustApi(tidy::interface::Command),
     /// Generate API documents, TypeScript types, references, dashboards and alerts
     Gen(r#gen::Options),
     /// Measure the throughput, CPU time and memory of one node
@@ -72,7 +69,6 @@ fn main() -> std::process::ExitCode {
         Task::Check => check::check(),
         Task::Fix => check::fix(),
         Task::Tidy => tidy::run(),
-        Task::RustApi(command) => tidy::interface::run(&command),
         Task::Gen(options) => r#gen::run_task(&options),
         Task::Bench(options) => bench::run(&options),
         Task::Dist => dist::run(),

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
-use schema::level::Capability;
 use schema::peer::PeerMessage;
 use schema::rest::ReceiptEntry;
 use schema::server::{Read, ReadMark};
@@ -60,7 +59,7 @@ impl Delivery {
     pub fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         let Some(owner) = self.reader.owner(room) else { return self.accept_receipt(room, user, seq, delivered) };
         let is_sent = self.forward_receipt(owner, room, user, seq, delivered);
-        if seq > 0 && !(is_sent && self.ring.supports(Capability::OwnedReceipts)) {
+        if seq > 0 && !is_sent {
             self.save_later(room, user, seq, delivered);
         }
     }

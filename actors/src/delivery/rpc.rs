@@ -1,6 +1,7 @@
 //! Runs a feature's request on the node that owns the room, at most once.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -19,8 +20,12 @@ const REROUTE_DELAY: Duration = Duration::from_millis(50);
 
 pub type RpcHandler = Box<dyn Fn(RoomRpc) -> BoxFuture<'static, Result<String, Refusal>> + Send + Sync>;
 
-/// Handlers by service name.
-pub type RpcHandlers = RwLock<HashMap<&'static str, RpcHandler>>;
+#[derive(Default)]
+pub struct RpcHandlers {
+    pub by_service: RwLock<HashMap<&'static str, RpcHandler>>,
+    /// The node is starting, and may still add handlers.
+    pub is_pending: AtomicBool,
+}
 
 impl Delivery {
     pub async fn rpc(&self, request: RoomRpc) -> Result<String, Refusal> {
@@ -55,9 +60,12 @@ impl Delivery {
             return PeerResponse::Elsewhere;
         }
         let failed = |code| PeerResponse::RpcFailed { refusal: Refusal::new(0, code) };
+        // Read before the look-up, so that a handler cannot be added unseen between the two.
+        let is_pending = self.rpc_handlers.is_pending.load(Ordering::SeqCst);
         // A separate task, so that a caller's timeout cannot cancel the handler halfway.
-        let task = match self.rpc_handlers.read().get(request.service.as_str()) {
+        let task = match self.rpc_handlers.by_service.read().get(request.service.as_str()) {
             Some(handler) => tokio::spawn(handler(request)),
+            None if is_pending => return PeerResponse::Elsewhere,
             None => return failed(ErrorCode::NotFound),
         };
         match task.await {

@@ -12,7 +12,7 @@ use crate::error::Refused;
 
 /// One error for every cause, so that it does not reveal whether the room exists.
 const FORBIDDEN: Refused =
-    Refused { code: ErrorCode::Forbidden, why: "signal dropped: you are not a member of this room, or restricted in it" };
+    Refused { code: ErrorCode::Forbidden, why: "signal dropped: you are not a member of this room, or may not post in it" };
 const QUEUE_FULL: Refused = Refused { code: ErrorCode::Busy, why: "signal dropped: too many of your signals wait for a permission check" };
 
 impl Delivery {

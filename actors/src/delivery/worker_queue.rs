@@ -16,14 +16,12 @@ use schema::frames::{ExtraServerEvent, SNAPSHOT_LEVEL};
 use schema::hash::FastMap;
 use schema::refusal::RequestError;
 use schema::wire::Format;
-use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent, UserId};
+use schema::{CloseCode, ConnectionId, Event, IntegrationId, RoomId, ServerEvent, UserId};
 use tokio::sync::oneshot;
 
 pub use super::routed_receipts::RoutedReceipts;
 pub use crate::history::EncodedPage;
 use crate::telemetry::trace::WriteTrace;
-
-pub use crate::compat::aliases::worker_queue::*;
 
 /// A server event shared by many connections and encoded at most once per wire format.
 #[derive(Clone, Debug)]
@@ -45,12 +43,10 @@ impl EncodedEvent {
         Self::lazy(event, None)
     }
     /// A frame for viewers of level 5, which [`ServerEvent`] cannot hold. The I/O worker handles it like `stand_in`.
-    #[doc(hidden)]
     pub fn extra(stand_in: ServerEvent, frame: ExtraServerEvent) -> Self {
         Self::lazy(stand_in, Some(Box::new(frame)))
     }
     /// Like `extra`, for a frame that is not a response. In a `Batch` it is as reliable as the room's events.
-    #[doc(hidden)]
     pub fn for_viewers(room: RoomId, frame: ExtraServerEvent) -> Self {
         Self::extra(ServerEvent::Events(schema::server::Events { room, events: Vec::new() }), frame)
     }
@@ -65,7 +61,6 @@ impl EncodedEvent {
         }))
     }
     /// The response to request `id`. It is encoded at once, because a [`ServerEvent`] cannot hold the error's reason.
-    #[doc(hidden)]
     pub fn error(id: u32, error: RequestError) -> Self {
         let [json, msgpack] = [Format::Json, Format::MessagePack].map(|format| OnceLock::from(error.encode(id, format)));
         Self(Arc::new(Encodings {
@@ -80,16 +75,13 @@ impl EncodedEvent {
     pub fn event(&self) -> &ServerEvent {
         &self.0.event
     }
-    #[doc(hidden)]
     pub fn extra_frame(&self) -> Option<&ExtraServerEvent> {
         self.0.extra.as_deref()
     }
     /// Called once by each I/O worker where no connection displays the room of an online count, a typing notice or a receipt.
-    #[doc(hidden)]
     pub fn mark_ignored(&self) {
         self.0.times_ignored.fetch_add(1, Ordering::Relaxed);
     }
-    #[doc(hidden)]
     pub fn times_ignored(&self) -> u32 {
         self.0.times_ignored.load(Ordering::Relaxed)
     }
@@ -204,6 +196,23 @@ pub enum WorkerCommand {
     /// Receipts for the connections of the authors they concern. They are dropped like `Ephemeral`.
     Receipts(Arc<RoutedReceipts>),
     Viewer(ViewerCommand),
+    /// Replaces the lease of the connection's login or, with `room`, that of its viewer token.
+    Lease {
+        connection: ConnectionId,
+        room: Option<RoomId>,
+        lease: Lease,
+    },
+    /// Closes the connections that have a lease from this API key, now or later.
+    RevokeKey(IntegrationId),
+}
+
+/// What ends the access that a token gives, apart from the revocation of a login.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Lease {
+    /// The API key that issued the token.
+    pub key: Option<IntegrationId>,
+    /// In Unix milliseconds. `None` for a login that lasts until it is revoked.
+    pub expires_at: Option<u64>,
 }
 
 /// Starts or ends the subscriptions of viewers.
@@ -213,7 +222,8 @@ pub enum ViewerCommand {
     Start {
         connection: ConnectionId,
         id: u32,
-        has_token: bool,
+        /// That of the request's viewer token, if it had one.
+        lease: Option<Lease>,
         subscribed: EncodedEvent,
     },
     /// Responds to the connection's `unsubscribe` request `id`.
@@ -278,7 +288,6 @@ struct Inbox {
 }
 
 /// Asks an I/O worker to which rooms a connection is subscribed as a member. [`WorkerCommand`] is released, so it cannot carry this.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Inquiry {
     pub connection: ConnectionId,
@@ -287,7 +296,6 @@ pub struct Inquiry {
 }
 
 /// A connection of level 5 that has sent `subscribe`. The released request types cannot carry its level and user to the actors.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotViewer {
     pub connection: ConnectionId,
@@ -354,7 +362,6 @@ impl WorkerQueue {
     }
 
     /// Like `take`, and also returns when the oldest command was queued.
-    #[doc(hidden)]
     pub fn take_with_time(&self, into: &mut Vec<WorkerCommand>) -> (bool, Option<Instant>) {
         into.clear();
         let mut queue = self.inbox.queue.lock();
@@ -365,7 +372,6 @@ impl WorkerQueue {
 
     /// The connection's rooms once the commands queued so far have run. `None` if it has closed. A worker that answers no inquiries
     /// counts as having none, because a repeated `Join` is harmless.
-    #[doc(hidden)]
     pub async fn subscriptions(&self, connection: ConnectionId) -> Option<Vec<RoomId>> {
         let (answer, rooms) = oneshot::channel();
         let is_first = match &mut *self.inbox.inquiries.lock() {
@@ -382,34 +388,28 @@ impl WorkerQueue {
     }
 
     /// The worker must call this before it takes the commands, and answer after it has run them.
-    #[doc(hidden)]
     pub fn take_inquiries(&self) -> Vec<Inquiry> {
         self.inbox.inquiries.lock().replace(Vec::new()).unwrap_or_default()
     }
 
     /// The worker must call this before it passes on the connection's `subscribe`.
-    #[doc(hidden)]
     pub fn add_snapshot_viewer(&self, viewer: SnapshotViewer) {
         self.inbox.snapshot_viewers.lock().insert(viewer.connection.index, viewer);
     }
 
-    #[doc(hidden)]
     pub fn snapshot_viewer(&self, connection: ConnectionId) -> Option<SnapshotViewer> {
         self.inbox.snapshot_viewers.lock().get(&connection.index).copied().filter(|viewer| viewer.connection == connection)
     }
 
-    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         self.inbox.queue.lock().items.is_empty()
     }
 
     /// Called by the worker with the time that its backlog has waited. Admission control reads it.
-    #[doc(hidden)]
     pub fn set_delay(&self, delay: Duration) {
         self.inbox.delay_ms.store(u32::try_from(delay.as_millis()).unwrap_or(u32::MAX), Ordering::Relaxed);
     }
 
-    #[doc(hidden)]
     pub fn delay_ms(&self) -> u32 {
         self.inbox.delay_ms.load(Ordering::Relaxed)
     }

@@ -65,7 +65,6 @@ impl Reader {
     }
 
     /// Returns the time of each room's latest event, in the same order, or 0 for a room that does not exist.
-    #[doc(hidden)]
     pub async fn last_active(&self, rooms: &[RoomId]) -> Result<Vec<u64>, Error> {
         Ok(self.activity_of(rooms).await?.into_iter().map(|(_, _, at)| at).collect())
     }

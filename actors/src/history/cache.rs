@@ -116,6 +116,17 @@ impl PageCache {
         Ok(role)
     }
 
+    /// Like `role`, but the role is that at the view's head.
+    pub(super) async fn current_role<E>(
+        &self,
+        room: RoomId,
+        view: &View,
+        user: UserId,
+        read: impl Future<Output = Result<Option<Role>, E>>,
+    ) -> Result<Option<Role>, E> {
+        self.roles.get_or_insert_async(&(room, view.head, user), read).await
+    }
+
     pub(super) fn cached_role(&self, room: RoomId, view: &View, user: UserId) -> Option<Option<Role>> {
         let as_member = view.removed.and_then(|removed| self.roles.get(&(room, removed, user))).filter(Option::is_some);
         as_member.or_else(|| self.roles.get(&(room, view.head, user)))

@@ -71,7 +71,6 @@ impl Reader {
     }
 
     /// Like `events`, but leaves out the events that a damaged room lacks.
-    #[doc(hidden)]
     pub async fn surviving_events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
         match self.events(room, from, to).await {
             Err(Error::Corrupt(_)) => schema::future::boxed(self.read_around_gaps(room, from, to)).await,

@@ -45,7 +45,6 @@ impl<'a> LatestEdits<'a> {
 
 impl Reader {
     /// With `false`, every edit removes the earlier text, and users get only the current text of messages that were edited before.
-    #[doc(hidden)]
     pub fn set_edit_history(&self, is_kept: bool) {
         self.keeps_edit_history.store(is_kept, Ordering::Relaxed);
     }
@@ -90,7 +89,6 @@ impl Reader {
     }
 
     /// Whether the user's edit with this UUIDv8 has taken effect.
-    #[doc(hidden)]
     pub async fn has_edit(&self, room: RoomId, user: UserId, cmid: Cmid) -> Result<bool, Error> {
         let is_recent = self.tail_outline(room).await?.iter().any(|event| event.cmid == cmid);
         Ok(is_recent || self.records.get(RequestKey::key_of(room, user, cmid)).await?.is_some())

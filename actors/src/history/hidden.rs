@@ -16,7 +16,6 @@ use super::{Reader, View};
 
 impl Reader {
     /// Whether any user may be a customer.
-    #[doc(hidden)]
     pub fn has_customers(&self) -> bool {
         self.restrictions.get().is_some_and(|source| source.has_customers())
     }
@@ -65,7 +64,6 @@ impl Reader {
     }
 
     /// Like `remove_hidden`, for a caller that does not know the roles. It keeps the order, and the rooms that the user is not in.
-    #[doc(hidden)]
     pub async fn without_hidden(&self, user: UserId, mut rooms: Vec<RoomId>) -> Result<Vec<RoomId>, Error> {
         let Some(lookup) = self.find_hidden(user, rooms.iter().map(|room| (*room, Role::Guest))) else { return Ok(rooms) };
         for workspace in lookup.await? {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use schema::fate::Removal;
 use schema::peer::SessionRoom;
-use schema::{Event, EventBody, RoomId, UserId};
+use schema::{Event, EventBody, RoomId, UserId, limits};
 use store::Error;
 use store::memory::{Bounds, Cache};
 
@@ -106,12 +106,12 @@ impl Reader {
         let unread = match self.count_unread(user, &state, counted).await {
             // In a damaged room, every message above the marker counts.
             Err(Error::Corrupt(_)) => {
-                let count = (state.ordinal - state.read_ordinal).max(u64::from(state.unread_from.is_some()));
-                return Ok((with_mentions, Unread { count, uncounted: Vec::new() }));
+                let count = (state.ordinal - state.read_ordinal).clamp(u64::from(state.unread_from.is_some()), limits::UNREAD_MAX);
+                return Ok((with_mentions, Unread { count, ..Unread::default() }));
             }
             unread => unread?,
         };
-        if is_complete {
+        if is_complete && !unread.is_partial {
             let state =
                 UnreadState { head: view.head, from_session: entry.clone(), with_mentions: with_mentions.clone(), unread: unread.clone() };
             self.inbox.unread.insert(key, Arc::new(state));
@@ -133,5 +133,6 @@ fn preview_bytes(_: &RoomId, preview: &Arc<Preview>) -> usize {
 
 fn unread_bytes(_: &UnreadKey, state: &Arc<UnreadState>) -> usize {
     let bytes = |room: &SessionRoom| room.draft.len() + size_of_val(&room.mentions[..]);
-    size_of::<UnreadState>() + bytes(&state.from_session) + bytes(&state.with_mentions) + size_of_val(&state.unread.uncounted[..])
+    let seqs = state.unread.uncounted.len() + state.unread.older.as_ref().map_or(0, |older| older.unread.len());
+    size_of::<UnreadState>() + bytes(&state.from_session) + bytes(&state.with_mentions) + seqs * size_of::<u64>()
 }

@@ -45,19 +45,16 @@ impl Reader {
     }
 
     /// Identifies the period in which this node has served the room without interruption. `None` if it does not serve the room.
-    #[doc(hidden)]
     pub fn tenure(&self, room: RoomId) -> Option<u64> {
         self.ticket(room).map(|ticket| ticket.tenure)
     }
 
     /// Makes this node read the room's expired ranges again, which retention has stored without an event.
-    #[doc(hidden)]
     pub fn forget_expired_ranges(&self, room: RoomId) {
         self.slot_tail(self.slot(room)).forget_known(room);
     }
 
     /// Makes this node read the room from the store again, and the slot's other rooms too. An active room does so after it has passivated.
-    #[doc(hidden)]
     pub fn forget_room(&self, room: RoomId) {
         self.slot_tail(self.slot(room)).forget(room);
     }

@@ -44,6 +44,7 @@ use cluster::{Kind, NodeId, Ring};
 use futures_util::future::try_join;
 use schema::future::boxed;
 use schema::hash::FastMap;
+use schema::level::FeatureLevel;
 use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
 use store::ephemeral::Cache;
@@ -58,12 +59,10 @@ use crate::routing::Peers;
 use cache::PageCache;
 use edits::LatestEdits;
 
-pub use crate::compat::aliases::history::*;
 pub use crate::journal::View;
 pub(crate) use confirm::Mark;
-#[doc(hidden)]
 pub use damage::empty_if_damaged;
-pub(crate) use owner::ALL_MESSAGES;
+pub use owner::ALL_MESSAGES;
 pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};
@@ -73,7 +72,6 @@ pub(crate) use rooms::{ROOMS_PAGE, presence_rooms, room_list, rooms_in, with_rem
 pub use transcript::{AnnotatedMessages, PageStart};
 pub(crate) use unread::Counted;
 pub use unread::Unread;
-#[doc(hidden)]
 pub use view::room_state;
 pub(crate) use viewers::{access_after, apply_edit, finish, read_authors};
 
@@ -96,6 +94,7 @@ pub struct Reader {
     mentions: Arc<mentions::MentionCache>,
     activity: Arc<activity::ActivityCache>,
     inbox: Arc<inbox::InboxCache>,
+    unread: Arc<unread::ChunkCache>,
     viewer_settings: Arc<viewer_settings::SettingsCache>,
     damage: Arc<damage::DamageLog>,
     outbox: Arc<confirm::Outbox>,
@@ -127,6 +126,7 @@ impl Reader {
             mentions: Arc::default(),
             activity: Arc::default(),
             inbox: Arc::default(),
+            unread: Arc::default(),
             viewer_settings: Arc::default(),
             damage: Arc::default(),
             outbox: Arc::default(),
@@ -160,6 +160,9 @@ impl Reader {
     }
     pub fn slots(&self) -> u16 {
         self.ring.slots()
+    }
+    pub(crate) fn feature_level(&self) -> FeatureLevel {
+        self.ring.feature_level()
     }
     pub fn slot(&self, room: RoomId) -> SlotId {
         self.ring.slot(Kind::Room, room.as_bytes())

@@ -22,7 +22,7 @@ const TAIL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::
 const CONFIRMATION_TTL: Duration = Duration::from_secs(3);
 /// Lower than any grant's epoch, so a fence with it only queries the current epoch.
 const PROBE_EPOCH: u64 = 1;
-pub(crate) const ALL_MESSAGES: Range<u64> = 0..u64::MAX;
+pub const ALL_MESSAGES: Range<u64> = 0..u64::MAX;
 pub(super) const NO_MESSAGES: Range<u64> = 0..0;
 
 /// How recent the store's confirmation of slot ownership must be before the owner responds.

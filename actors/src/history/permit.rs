@@ -1,7 +1,7 @@
 //! Collects the facts for actions that append no event, and decides them.
 
 use schema::access::RoomAccess;
-use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, Principal, Restrictions, Right, decide};
+use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, PostingMode, Principal, Restrictions, Right, decide};
 use schema::future::boxed;
 use schema::refusal::RequestError;
 use schema::server::Refusal;
@@ -51,19 +51,22 @@ impl Reader {
         Box::pin(self.decide(user, room, &view, Context::room(view.kind, &view.settings, Some(Role::Guest)), Action::View)).await
     }
 
-    /// `has_joined` means that the user was a member at some time. If the room has never lost a member, that proves the membership. The
-    /// role used can be lower than the real one or out of date, but every member may signal.
+    /// `has_joined` means that the user was a member at some time. If the room has never lost a member, that proves the membership.
     pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View, has_joined: bool) -> bool {
-        let role = match has_joined && view.removed == Some(0) {
-            _ if self.may_hide(view) => Box::pin(self.visible_role(room, user)).await.unwrap_or(None),
-            true => Some(Role::Guest),
-            // Boxed, because every typing notice allocates a future of this size.
-            false => Box::pin(self.cache.role(room, view, user, self.role(room, user))).await.unwrap_or(None),
+        let subject = subject(user, room, view, Action::Signal);
+        let Ok((restrictions, denials)) = load(self.restrictions.get().as_deref(), &subject).await else { return false };
+        let needs_current_role = restrictions.posting == PostingMode::AnnouncementOnly || denials.denies_any_role(Right::Post);
+        // The reads are boxed, because every typing notice allocates a future of this size.
+        let role = if needs_current_role {
+            Box::pin(self.cache.current_role(room, view, user, self.role(room, user))).await
+        } else if has_joined && view.removed == Some(0) {
+            Ok(Some(Role::Guest))
+        } else {
+            Box::pin(self.cache.role(room, view, user, self.role(room, user))).await
         };
-        if role.is_none() {
-            return false;
-        }
-        self.decide(user, room, view, Context::room(view.kind, &view.settings, role), Action::Signal).await.is_ok()
+        let Ok(role @ Some(_)) = role else { return false };
+        let context = Context::room(view.kind, &view.settings, role);
+        self.decide_under(&subject, view, context, (restrictions, denials)).await.is_ok()
     }
 
     /// Whether a cached role shows that the user is not a member. It reads nothing.
@@ -77,7 +80,6 @@ impl Reader {
     }
 
     /// Decides an action of a signed-in viewer whom `access` admits.
-    #[doc(hidden)]
     pub async fn decide_for_viewer(
         &self,
         user: UserId,
@@ -97,7 +99,6 @@ impl Reader {
     /// Applies the room's type alone, to an action that the system performs for the user.
     ///
     /// Only a moderator of the room's scope can cause that from outside the room, so a non-member counts as a moderator.
-    #[doc(hidden)]
     pub async fn decide_by_type(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
         let Some(right) = Right::of(action) else { return Ok(()) };
         let view = self.cached_view(room).await.map_err(failure)?.ok_or(ErrorCode::NotFound)?;
@@ -131,12 +132,20 @@ impl Reader {
     }
 
     async fn decide(&self, user: UserId, room: RoomId, view: &View, context: Context, action: Action) -> Result<(), RequestError> {
+        let subject = subject(user, room, view, action);
+        let constraints = load(self.restrictions.get().as_deref(), &subject).await?;
+        self.decide_under(&subject, view, context, constraints).await
+    }
+
+    async fn decide_under(
+        &self,
+        subject: &Subject<'_>,
+        view: &View,
+        context: Context,
+        (restrictions, denials): (Restrictions, Denials),
+    ) -> Result<(), RequestError> {
+        let Subject { user, room, action, peer, .. } = *subject;
         let principal = Principal::of(user);
-        let peer = view.peer(user).and_then(|other| authz::peer(user, other));
-        let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
-        let subject = Subject { user, room, workspace, action, peer, added: &[], cmid: None };
-        let source = self.restrictions.get();
-        let (restrictions, denials) = load(source.as_deref(), &subject).await?;
         let mut facts = Facts { room: context, has_peer: peer.is_some(), restrictions };
         if let Some(workspace) =
             view.settings.workspace.filter(|_| facts.needs_workspace(action) || denials.needs_workspace(action, &context))
@@ -152,8 +161,14 @@ impl Reader {
         }
         denials
             .apply(principal, action, &facts.room, decide(principal, action, &facts))
-            .map_err(|cause| explain(source.as_deref(), &subject, cause))
+            .map_err(|cause| explain(self.restrictions.get().as_deref(), subject, cause))
     }
+}
+
+fn subject(user: UserId, room: RoomId, view: &View, action: Action) -> Subject<'static> {
+    let peer = view.peer(user).and_then(|other| authz::peer(user, other));
+    let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
+    Subject { user, room, workspace, action, peer, added: &[], cmid: None }
 }
 
 fn explain(source: Option<&dyn RestrictionSource>, subject: &Subject<'_>, cause: Cause) -> RequestError {

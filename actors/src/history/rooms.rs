@@ -165,7 +165,6 @@ impl Reader {
     }
 
     /// Asks no owner, and so omits the changes that are not projected yet.
-    #[doc(hidden)]
     pub async fn stored_rooms(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
         let rows = self.room_list_rows(user).await?;
         Ok(rows.iter().filter_map(|row| Some(RoomId::from_bytes(row.key.sort[..].try_into().ok()?))).collect())

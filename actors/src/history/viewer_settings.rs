@@ -20,7 +20,6 @@ impl Default for SettingsCache {
 
 impl Reader {
     /// The room's current access. The settings are `None` unless this release or a later one saved it.
-    #[doc(hidden)]
     pub async fn access_settings(&self, room: RoomId) -> Result<(RoomAccess, Option<ViewerSettings>), Error> {
         let (seq, access) = self.access_with_seq(room).await?;
         Ok((access, self.viewer_settings(room, seq).await?))
@@ -55,7 +54,6 @@ impl Reader {
     }
 
     /// Must succeed before the `SetAccess` command with this cmid is submitted. The settings take effect with its event.
-    #[doc(hidden)]
     pub async fn stage_viewer_settings(&self, room: RoomId, cmid: Cmid, settings: ViewerSettings) -> Result<(), Refused> {
         if let Some(budget) = settings.budget {
             budget.validate().map_err(Refused::bad)?;

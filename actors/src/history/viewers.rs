@@ -117,7 +117,7 @@ pub(crate) fn apply_edit(entry: &mut ViewerEntry, edit: &Event) {
     let seq = entry.event.seq;
     let EventBody::Message(message) = &mut entry.event.body else { return };
     match &edit.body {
-        EventBody::Edit { target, text } if *target == seq => {
+        EventBody::Edit { target, text, .. } if *target == seq => {
             message.text.clone_from(text);
             message.rewritten = true;
             entry.edited_at = Some(edit.at);

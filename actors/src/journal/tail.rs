@@ -233,7 +233,6 @@ impl Tail {
     }
 
     /// The highest block that this node or the slot's previous owner has seen in the journal.
-    #[doc(hidden)]
     pub fn acknowledged(&self) -> u64 {
         let inner = self.inner.read();
         inner.upto.max(inner.handover.as_ref().map_or(0, |(block, _)| *block))
@@ -243,7 +242,6 @@ impl Tail {
         *self.reported.lock() = Some(self.inner.read().upto);
     }
     /// The newest block that the commit listeners have been told of, unless an earlier call has returned it since. It outlives ownership.
-    #[doc(hidden)]
     pub fn take_reported(&self) -> Option<u64> {
         self.reported.lock().take()
     }

@@ -37,7 +37,6 @@ impl From<View> for RoomView {
 
 impl View {
     /// The size of its settings, for a cache.
-    #[doc(hidden)]
     pub fn heap_bytes(&self) -> usize {
         size_of::<RoomSettings>() + self.settings.name.len() + self.settings.topic.len()
     }

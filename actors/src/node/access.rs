@@ -1,6 +1,7 @@
 //! Authorisation of requests that append no event, and what features need from a node.
 
 use std::sync::Weak;
+use std::sync::atomic::Ordering;
 
 use schema::authz::Action;
 use schema::level::FeatureLevel;
@@ -22,7 +23,6 @@ impl Node {
     }
 
     /// Like [`Self::permit`], with the reason.
-    #[doc(hidden)]
     pub async fn decide(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
         self.reader().permit(user, room, action).await
     }
@@ -59,7 +59,12 @@ impl Node {
     }
 
     pub fn set_rpc_handler(&self, service: &'static str, handler: RpcHandler) {
-        self.services.delivery.rpc_handlers.write().insert(service, handler);
+        self.services.delivery.rpc_handlers.by_service.write().insert(service, handler);
+    }
+
+    /// While handlers are pending, a request for an unknown service is retried instead of getting `NotFound`.
+    pub fn set_rpc_handlers_pending(&self, is_pending: bool) {
+        self.services.delivery.rpc_handlers.is_pending.store(is_pending, Ordering::SeqCst);
     }
 
     /// Runs the request on the room's owner node, at most once. The service's handler authorises it.
@@ -73,13 +78,11 @@ impl Node {
     }
 
     /// Completes when a slot table is installed after this call.
-    #[doc(hidden)]
     pub fn table_changed(&self) -> tokio::sync::futures::Notified<'_> {
         self.services.ring.changed()
     }
 
     /// By slot. A grant changes whenever the slot's owner does.
-    #[doc(hidden)]
     pub fn slot_grants(&self) -> Vec<u64> {
         self.services.ring.table().slots.iter().map(|slot| slot.grant).collect()
     }

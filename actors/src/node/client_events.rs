@@ -19,14 +19,12 @@ use crate::telemetry::metrics::metrics;
 
 impl Node {
     /// Waits for the failover of a room whose owner is unreachable. Fails with `unavailable`, and then at once, if none comes.
-    #[doc(hidden)]
     pub async fn wait_for_owner(&self, room: RoomId) -> Result<(), ErrorCode> {
         let slot = self.services.reader.slot(room);
         self.services.router.wait_for_owner(slot).await.then_some(()).ok_or(ErrorCode::Unavailable)
     }
 
     /// Keeps the online counts of newly shown rooms coming, for a `show` that is not passed to `handle_client_event`.
-    #[doc(hidden)]
     pub fn unmute_counts(&self, rooms: &[RoomId]) {
         rooms.iter().for_each(|room| self.services.subscribers.unmute_counts(*room));
     }
@@ -37,7 +35,6 @@ impl Node {
     }
 
     /// Handles a request to the `rpc` service `draft`: a `draft` event with a precondition.
-    #[doc(hidden)]
     pub fn replace_draft(&self, user: UserId, connection: ConnectionId, request: client::Rpc) {
         let client::Rpc { id, room, data, .. } = request;
         match Format::Json.decode(data.as_bytes()) {

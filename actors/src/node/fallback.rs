@@ -2,20 +2,12 @@
 
 use cluster::NodeId;
 use futures_util::future::BoxFuture;
-use schema::level::Capability;
 use schema::peer::{ExtraRequest, ExtraResponse, FallbackRequest, FallbackResponse};
 
 use super::Node;
 
 impl Node {
-    /// Whether every node of the cluster can forward and serve these requests.
-    #[doc(hidden)]
-    pub fn supports_fallback(&self) -> bool {
-        self.services.ring.supports(Capability::OwnedReceipts)
-    }
-
     /// Sets the handler of the requests that other nodes forward. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn on_fallback_request(
         &self,
         handle: impl Fn(String, FallbackRequest) -> BoxFuture<'static, FallbackResponse> + Send + Sync + 'static,
@@ -24,7 +16,6 @@ impl Node {
     }
 
     /// Returns `None` if `node` does not answer. The request may then have been applied.
-    #[doc(hidden)]
     pub async fn forward_fallback_request(&self, node: u64, stream: String, request: FallbackRequest) -> Option<FallbackResponse> {
         let peers = &self.services.peers;
         let is_waiting = matches!(request, FallbackRequest::Wait { .. });

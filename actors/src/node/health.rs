@@ -8,12 +8,10 @@ use crate::journal::Tail;
 use crate::limits::overload::TARGET_DELAY_MS;
 
 impl Node {
-    #[doc(hidden)]
     pub fn clock(&self) -> &CheckedClock {
         &self.reader().clock
     }
 
-    #[doc(hidden)]
     pub fn check_delay(&self) -> Result<(), String> {
         let delay_ms = self.services.peers.recovery.delay_ms();
         if delay_ms < u64::from(TARGET_DELAY_MS) {
@@ -34,7 +32,6 @@ impl Node {
     }
 
     /// Fails for good once a slot is halted because the store has lost acknowledged events.
-    #[doc(hidden)]
     pub fn check_journals(&self) -> Result<(), String> {
         let reader = self.reader();
         (0..reader.slots()).find_map(|slot| reader.slot_tail(SlotId(slot)).halt.get().cloned()).map_or(Ok(()), Err)

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use futures_util::future::{BoxFuture, join_all, try_join_all};
 use schema::peer::SessionRoom;
+use schema::rest::OlderUnread;
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
@@ -56,7 +57,6 @@ impl InboxQuery {
 }
 
 /// Filters an inbox by data that a feature stores.
-#[doc(hidden)]
 pub trait RoomSelection: Sync {
     /// Runs for each of the user's rooms, so it must be cheap. A room that fails does not count as examined.
     fn admits(&self, room: RoomId, ordinal: u64) -> bool;
@@ -71,6 +71,9 @@ pub struct InboxEntry {
     pub state: RoomState,
     /// The seqs of the messages that `state.unread` leaves out.
     pub uncounted: Vec<u64>,
+    pub older: Option<OlderUnread>,
+    /// `state.unread` may be too low, and a later request gets further.
+    pub is_partial: bool,
     /// The view as of which the user is a member.
     view: View,
 }
@@ -91,7 +94,6 @@ impl Node {
     }
 
     /// Like `inbox`, for the rooms of `selection`.
-    #[doc(hidden)]
     pub async fn selected_inbox(
         &self,
         user: UserId,
@@ -102,7 +104,6 @@ impl Node {
     }
 
     /// Like `inbox`, but replies that were sent only to a thread are uncounted too, except in direct rooms.
-    #[doc(hidden)]
     pub async fn timeline_inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
         self.inbox_page(user, query, Counted::Timeline, None).await
     }
@@ -173,18 +174,18 @@ impl Node {
         if !view.is_still_member(entry.since) && !empty_if_damaged(reader.has_member(entry.room, &view, user).await).map_err(code_of)? {
             return Ok(None);
         }
-        let (entry, Unread { count, uncounted }) = reader.unread_state(user, entry, &view, counted).await.map_err(code_of)?;
+        let (entry, Unread { count, uncounted, older, is_partial }) =
+            reader.unread_state(user, entry, &view, counted).await.map_err(code_of)?;
         let mut state = room_state(user, &entry, &view);
         // Clients keep their rows in order by this time.
         if view.head == head {
             state.at = position.0;
         }
         let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
-        Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, view }))
+        Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, older, is_partial, view }))
     }
 
     /// Returns the ordinal of each of `rooms` that the user is in.
-    #[doc(hidden)]
     pub async fn ordinals(&self, user: UserId, mut rooms: Vec<RoomId>) -> Result<HashMap<RoomId, u64>, ErrorCode> {
         rooms.sort_unstable();
         let listed = self.services.sessions.rooms_of(user).await?;

@@ -58,24 +58,20 @@ impl Node {
     }
 
     /// Whether the node's queues have been long within the last second. Work that can wait should.
-    #[doc(hidden)]
     pub fn is_overloaded(&self) -> bool {
         self.services.subscribers.is_overloaded()
     }
 
-    #[doc(hidden)]
     pub fn recovery(&self) -> Arc<Recovery> {
         self.services.peers.recovery.clone()
     }
 
     /// Sets how overload control finds a room's tenant. It must not block. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn set_tenant_lookup(&self, tenant_of: Weak<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync>) {
         let _ = self.services.subscribers.pressure.tenant_of.set(tenant_of);
     }
 
     /// Makes the rooms shrink if they exceed their part of the memory budget. Must be called every second.
-    #[doc(hidden)]
     pub fn apply_memory_limit(&self) {
         self.services.rooms.apply_memory_limit();
     }

@@ -38,18 +38,13 @@ use crate::node::supervisor::Supervisor;
 use crate::routing::Peers;
 use crate::session::SessionMessage;
 
-pub use crate::compat::aliases::node::*;
-pub use crate::compat::command::Command;
 pub use crate::connect::ConnectRequest;
-#[doc(hidden)]
 pub use inbox::RoomSelection;
 pub use inbox::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
 pub use load::Load;
 pub use observe::NodeMetrics;
-#[doc(hidden)]
 pub use repair::{RepairRequest, RepairStatus};
 pub use submit::NEW_ROOM;
-#[doc(hidden)]
 pub use submit::Submission;
 
 /// A node's view of slot ownership and its link to the other nodes.
@@ -136,7 +131,6 @@ impl Node {
     }
 
     /// Sets the minimum time between a slot's appends, for a store on which each is expensive. The default is none.
-    #[doc(hidden)]
     pub fn set_append_gap_ms(&self, gap_ms: u32) {
         self.services.reader.commits().append_gap_ms.store(gap_ms, Ordering::Relaxed);
     }
@@ -162,7 +156,6 @@ impl Node {
     }
 
     /// Like [`Self::apply_table`], but lets waiting requests go first. It must run to its end before the next call.
-    #[doc(hidden)]
     pub async fn apply_table_yielding(&self, previous: &Table) {
         crate::remote::apply_table_yielding(&self.services.inbound, previous).await;
     }
@@ -178,6 +171,12 @@ impl Node {
         for node in self.services.peers.reachable_nodes() {
             self.services.peers.send(node, &PeerMessage::Revoked { user, login });
         }
+    }
+
+    /// The login with which one of the user's open connections signed in.
+    pub fn login_of(&self, user: UserId, connection: ConnectionId) -> Option<LoginId> {
+        let attachments = self.services.delivery.presence.attachments(user);
+        attachments.into_iter().find(|attachment| attachment.connection == connection).map(|attachment| attachment.login)
     }
 
     /// Sends a best-effort notice, across nodes. Connections receive it as a signal from the system user.

@@ -133,7 +133,6 @@ impl Node {
     }
 
     /// Those of `users` who are members, in the same order. `user` must be a member.
-    #[doc(hidden)]
     pub async fn members_among(&self, user: UserId, room: RoomId, users: &[UserId]) -> Result<Vec<rest::MemberEntry>, ErrorCode> {
         self.services.shed.check(Class::History).map_err(|refused| refused.code)?;
         self.check_member(room, user).await?;

@@ -54,7 +54,6 @@ struct Repairs {
 
 impl Node {
     /// Starts the repair on the room's owner, unless it runs already. The caller repeats the call while the status is `Running`.
-    #[doc(hidden)]
     pub async fn repair_room(&self, request: RepairRequest) -> RepairStatus {
         let rpc = RoomRpc { room: request.room, user: UserId::SYSTEM, from_client: false, service: SERVICE.into(), data: json(&request) };
         let reason = match self.rpc(rpc).await.map(|data| from_json(data.as_bytes())) {
@@ -66,7 +65,6 @@ impl Node {
     }
 
     /// Whether damage keeps the room from accepting requests.
-    #[doc(hidden)]
     pub async fn is_blocked_by_damage(&self, room: RoomId) -> bool {
         matches!(crate::room::load::check_recent_events(self.reader(), room).await, Err(Error::Corrupt(_)))
     }

@@ -6,7 +6,6 @@ use tokio::sync::watch;
 
 use super::Node;
 
-#[doc(hidden)]
 impl Node {
     /// Counts the starts and ends of inbound links.
     pub fn link_changes(&self) -> watch::Receiver<u64> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
-use schema::refusal::{Reason, RequestError};
+use schema::refusal::RequestError;
 use schema::rest::Committed;
 use schema::{Cmid, RoomId, UserId};
 use tokio::sync::oneshot;
@@ -25,7 +25,6 @@ pub const NEW_ROOM: &str = "field `room`: must be a new client-generated UUIDv7"
 const HEAD_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A room request from an authenticated user. It holds no permit yet.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Submission {
     pub user: UserId,
@@ -50,7 +49,6 @@ impl Submission {
 impl Node {
     /// Never blocks. Each submission gets exactly one response, which is `busy` under overload or if a queue is full. The submissions for
     /// one room reach it in order, as one actor message.
-    #[doc(hidden)]
     pub fn submit(&self, submissions: impl IntoIterator<Item = Submission>) {
         let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
         let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
@@ -70,7 +68,6 @@ impl Node {
 
     /// Returns the header for a request that its caller cannot retry, so that only this node resends it. Like a socket's request, it names
     /// a head above which any earlier attempt lies, and needs no stored key. Without a usable head, its cmid is a random key.
-    #[doc(hidden)]
     pub async fn unkeyed_header(&self, room: RoomId, act: &RoomCommand) -> RequestHeader {
         let head = match act {
             // A room reads neither the head nor a stored key for these.
@@ -95,7 +92,6 @@ impl Node {
     }
 
     /// Responds to a submission that its caller does not pass to [`Self::submit`].
-    #[doc(hidden)]
     pub fn respond(&self, destination: Destination, result: Result<Committed, RequestError>) {
         let subscribers = &self.services.subscribers;
         match result {
@@ -131,10 +127,6 @@ impl Node {
         }
         if is_client && order.cmid.is_link_join() {
             responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
-            return None;
-        }
-        if !services.ring.supports(act.capability()) {
-            responder.refuse(Reason::UpgradePending, Some(RETRY_NODE_MS));
             return None;
         }
         if let Err(why) = services.shed.check(Class::Send) {

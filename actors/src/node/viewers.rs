@@ -33,7 +33,6 @@ impl Node {
     }
 
     /// The room's viewers on all nodes if this node owns the room. The other nodes report their shares every few seconds.
-    #[doc(hidden)]
     pub fn viewer_total(&self, room: RoomId) -> u32 {
         self.services.delivery.relay.viewer_total(room)
     }
@@ -52,7 +51,6 @@ impl Node {
     }
 
     /// The response to `messages` for a viewer of level 5. The caller must know that the connection views the room.
-    #[doc(hidden)]
     pub async fn viewer_page(&self, user: Option<UserId>, Messages { id, room, before, limit }: Messages) -> Result<EncodedEvent, Refused> {
         self.services.shed.check(Class::History)?;
         let view = self.view(room).await?.ok_or(ErrorCode::NotFound)?;

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Work;
-use schema::level::Capability;
 use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange};
 use schema::server::UserStatus;
 use schema::timing::Backoff;
@@ -75,8 +74,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
                 ctx.sessions.send_marker(user, room, marker, true);
             } else {
                 record_received(ctx, marker_change(user, room, seq));
-                // A peer of release 0.5.0 does not ask separately for the unread flag to be cleared.
-                ctx.sessions.send_stored_marker(user, room, marker, !ctx.ring.supports(Capability::OwnedReceipts));
+                ctx.sessions.send_stored_marker(user, room, marker, false);
             }
         }
         PeerMessage::Detached { user, connection } => {

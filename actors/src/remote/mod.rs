@@ -39,7 +39,7 @@ pub use rescan::retry_confirmations;
 use resubscriptions::Resubscriptions;
 pub use resync::apply_table;
 pub(crate) use resync::apply_table_yielding;
-pub(crate) use rpc::serve_excerpt;
+pub use rpc::serve_excerpt;
 pub use rpc::serve_handover;
 use subscribe_requests::InFlightSubscribes;
 pub use table_diff::TableDiff;

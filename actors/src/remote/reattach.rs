@@ -4,7 +4,6 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use schema::level::Capability;
 use schema::peer::SessionRoom;
 use schema::{CloseCode, ErrorCode, RoomId, UserId};
 
@@ -95,12 +94,7 @@ async fn attach_all(
 ) -> Result<Option<Vec<SessionRoom>>, ErrorCode> {
     let mut rooms = None;
     for attachment in attachments {
-        let mut result = try_attach(&ctx.connector, user, *attachment, needs_replay).await;
-        // With the replay, an owner of release 0.5.0 may omit the markers and drafts.
-        if needs_replay && result.is_ok() && !ctx.ring.supports(Capability::OwnedReceipts) {
-            result = try_attach(&ctx.connector, user, *attachment, false).await;
-        }
-        match result {
+        match try_attach(&ctx.connector, user, *attachment, needs_replay).await {
             Ok(current) => rooms = Some(current),
             // This connection has closed, which does not affect the others.
             Err(_) if !ctx.presence.has(user, attachment.connection) => {}

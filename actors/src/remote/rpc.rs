@@ -95,7 +95,7 @@ async fn serve_tail_and_head(ctx: &Inbound, (room, after): (RoomId, u64), messag
     page
 }
 
-pub(crate) async fn serve_excerpt(
+pub async fn serve_excerpt(
     reader: &Reader,
     (room, after): (RoomId, u64),
     messages: Range<u64>,

@@ -273,6 +273,7 @@ impl State {
         let mut responses = Vec::new();
         let mut direct_responses = Vec::new();
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");
+        core.set_feature_level(self.ctx.reader.feature_level());
         let wall_ms = self.ctx.reader.clock.wall_ms();
         let is_clock_behind = core.state().is_far_ahead(wall_ms) && !self.ctx.reader.clock.may_rewind();
         let now_ms = if is_clock_behind { core.state().at } else { wall_ms };

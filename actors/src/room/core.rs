@@ -10,6 +10,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::level::FeatureLevel;
 use schema::peer::RoomSnapshot;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
@@ -22,8 +23,6 @@ use super::rules::{self, Rules, Verdict};
 use super::state::State;
 use crate::error::Refused;
 use crate::restrictions::LOADS_MAX;
-
-pub use crate::compat::aliases::room_core::*;
 
 /// A request, with the token that the actor assigned to it.
 #[derive(Clone, Debug)]
@@ -41,8 +40,8 @@ pub struct RoomRequest {
 pub enum Fact {
     /// Whether all `users` are members of the workspace.
     Colleagues { workspace: RoomId, users: Vec<UserId>, are: bool },
-    /// The author of the message at `seq`. `None`: it is not a message, or it is deleted.
-    Target { seq: u64, author: Option<UserId> },
+    /// The author of the message at `seq`, and whether it is silent. No author: it is not a message, or it is deleted.
+    Target { seq: u64, author: Option<UserId>, is_silent: bool },
     /// Whether all `users` have accounts.
     People { users: Vec<UserId>, known: bool },
     /// History was searched up to `upto`. `found` is the event with the request's cmid, and `prev_found` tells whether its `prev` was seen.
@@ -167,6 +166,9 @@ impl Core {
     pub fn clustered(self) -> Self {
         Self { is_clustered: true, ..self }
     }
+    pub fn set_feature_level(&mut self, level: FeatureLevel) {
+        self.state.feature_level = level;
+    }
     pub fn is_idle(&self) -> bool {
         self.waiting.is_empty() && self.undecided.is_empty() && self.applied == self.state.head
     }
@@ -177,7 +179,6 @@ impl Core {
         self.state
     }
     /// Drops older applied events, except the newest. While a request waits for a fact they stay, to show what changed since its read.
-    #[doc(hidden)]
     pub fn evict_before(&mut self, before_ms: u64) {
         if self.undecided.is_empty() {
             self.state.evict_before(before_ms, self.applied);

@@ -11,8 +11,6 @@ use store::RecordsExt;
 use super::core::{Fact, Need};
 use crate::history::{Confirmation, Reader};
 
-pub use crate::compat::aliases::room_facts::*;
-
 fn moved_error() -> store::Error {
     store::Error::Unknown("room moved to another node".into())
 }
@@ -44,8 +42,9 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
         }
         Need::Target { seq } => {
             let event = reader.events(room, seq, seq).await?.pop();
+            let is_silent = event.as_ref().is_some_and(|e| e.is_silent_message());
             let author = event.filter(|e| e.body.is_message()).map(|e| e.user);
-            Ok(Fact::Target { seq, author })
+            Ok(Fact::Target { seq, author, is_silent })
         }
         Need::Reactions { target, user } => Ok(Fact::Reactions(super::reactions::of_user(reader, room, target, user).await?)),
         Need::People { users } => {

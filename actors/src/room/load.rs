@@ -15,8 +15,6 @@ use super::state::State;
 use crate::history::Reader;
 use crate::telemetry::metrics::metrics;
 
-pub use crate::compat::aliases::room_load::*;
-
 /// The number of newest events that an activated room holds in memory, in addition to its whole tail.
 const RECENT_EVENTS: u64 = 64;
 /// Where viewers take part. After a failover thousands resend at once, and each would otherwise search the events since its head.

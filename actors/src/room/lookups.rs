@@ -55,11 +55,17 @@ pub fn message_author(state: &State, facts: &Facts, target: u64) -> Check<UserId
         return if event.body.is_message() { Ok(event.user) } else { refuse(ErrorCode::NotFound) };
     }
     match facts.iter().find_map(|fact| match fact {
-        Fact::Target { seq, author } if *seq == target => Some(*author),
+        Fact::Target { seq, author, .. } if *seq == target => Some(*author),
         _ => None,
     }) {
         Some(Some(author)) => Ok(author),
         Some(None) => refuse(ErrorCode::NotFound),
         None => Err(Verdict::Need(Need::Target { seq: target })),
     }
+}
+
+/// Whether the message at `target` is silent. `message_author` must have succeeded for it.
+pub fn is_silent_message(state: &State, facts: &Facts, target: u64) -> bool {
+    let is_fetched = |fact: &Fact| matches!(fact, Fact::Target { seq, is_silent: true, .. } if *seq == target);
+    state.recent(target).is_some_and(|event| event.is_silent_message()) || facts.iter().any(is_fetched)
 }

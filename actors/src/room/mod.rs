@@ -31,11 +31,9 @@ pub(crate) mod service;
 mod state;
 mod validate;
 
-pub use crate::compat::aliases::room::*;
 pub use actor::{Request, RoomActor, RoomMessage};
 pub use core::{Core, Effect, Fact, Input, Need, Outcome, RoomRequest};
 pub use members::Members;
-#[doc(hidden)]
 pub use references::{reference_to, resolve_references};
 pub(crate) use service::Rooms;
 pub use state::State;

@@ -21,7 +21,6 @@ pub trait Policy: Send + Sync {
     fn review(&self, candidate: &Candidate<'_>) -> Review;
 
     /// What the room calls. A policy overrides it to give its denials a reason.
-    #[doc(hidden)]
     fn rule(&self, candidate: &Candidate<'_>) -> Ruling {
         match self.review(candidate) {
             Review::Allow => Ruling::Allow,
@@ -55,7 +54,6 @@ pub enum Review {
 }
 
 /// A [`Review`] whose denial is a whole error.
-#[doc(hidden)]
 pub enum Ruling {
     Allow,
     Deny(RequestError),

@@ -220,7 +220,7 @@ mod tests {
     fn event(seq: u64) -> Arc<Event> {
         let body = match seq {
             10 | 90 => EventBody::Message(Message { origin: Some(Origin { at: 1, thread: None }), ..Default::default() }),
-            95 => EventBody::Edit { target: 90, text: String::new() },
+            95 => EventBody::Edit { target: 90, text: String::new(), silent: false },
             _ => EventBody::Message(Message::default()),
         };
         let cmid = Cmid(Uuid::from_u128(seq.into()));

@@ -11,13 +11,11 @@ use super::state::State;
 const MARK: u64 = 1 << 63;
 
 /// The cmid must end in a hash, as those of imports do.
-#[doc(hidden)]
 pub fn reference_to(cmid: Cmid) -> u64 {
     MARK | cmid.0.as_u64_pair().1
 }
 
 /// Replaces the references that `seq_of` knows. Returns whether none remains.
-#[doc(hidden)]
 pub fn resolve_references(act: &mut RoomCommand, mut seq_of: impl FnMut(u64) -> Option<u64>) -> bool {
     let targets = match act {
         RoomCommand::Post { reply, origin: Some(_), .. } => [reply.as_mut(), None],

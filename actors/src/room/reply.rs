@@ -20,7 +20,6 @@ use crate::room::policy::DENIED;
 use crate::telemetry::metrics::metrics;
 
 /// Where a response goes.
-#[doc(hidden)]
 #[derive(Debug)]
 pub enum Destination {
     /// A WebSocket connection on this node, and the client's request ID.
@@ -29,8 +28,6 @@ pub enum Destination {
     Node { node: NodeId, token: u64 },
     /// A caller in this process, such as a REST handler.
     Caller(oneshot::Sender<Result<rest::Committed, RequestError>>),
-    /// A caller of the released `Node::command`, whose errors have no reason.
-    Once(oneshot::Sender<Result<rest::Committed, Refusal>>),
 }
 
 impl Destination {
@@ -40,7 +37,6 @@ impl Destination {
             Self::Connection { connection, id } => subscribers.send_error(connection, id, error),
             Self::Node { node, token } => subscribers.send_error_to_node(node, token, &error),
             Self::Caller(sender) => _ = sender.send(Err(error)),
-            Self::Once(sender) => _ = sender.send(Err(error.into_refusal(0))),
         }
     }
 
@@ -66,7 +62,6 @@ impl Destination {
                 return Some(AddressedResponse::Node(node, token, outcome));
             }
             // The caller may have stopped waiting.
-            Self::Once(sender) => _ = sender.send(result),
             Self::Caller(sender) => _ = sender.send(result.map_err(RequestError::from)),
         }
         None

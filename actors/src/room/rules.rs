@@ -3,13 +3,14 @@
 use schema::authz::{self, Action, Cause, Context, Denial, Denials, Principal, Restrictions, Workspace};
 use schema::client::RoomCommand;
 use schema::event::{Member, Message};
+use schema::level::Capability;
 use schema::record::EXPIRED_REASON;
 use schema::refusal::RequestError;
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
 use super::core::{Fact, Facts, Need, RoomRequest};
 use super::encryption;
-use super::lookups::{message_author, require_accounts, require_workspace_members, workspace};
+use super::lookups::{is_silent_message, message_author, require_accounts, require_workspace_members, workspace};
 use super::policy::Ruling;
 use super::state::State;
 use super::validate::{self, limit, require};
@@ -87,7 +88,7 @@ impl Evaluation<'_> {
                 encryption::check(state, None)?;
                 self.typed_text(text)?;
                 self.allow_edit_of(*target)?;
-                Ok(EventBody::Edit { target: *target, text: text.clone() })
+                Ok(self.edit(*target, text))
             }
             RoomCommand::EditCustom { target, custom } => {
                 self.allow(Action::EditMessage { own: true })?;
@@ -155,7 +156,7 @@ impl Evaluation<'_> {
             RoomCommand::Join => {
                 // For a member the event repeats the role, so that the response is an ordinary one.
                 let role = state.members.role(sender);
-                self.allow(if role.is_some() { Action::Signal } else { Action::Join })?;
+                self.allow(if role.is_some() { Action::Rejoin } else { Action::Join })?;
                 Ok(member_event(state, sender, role.or(Some(Role::Member))))
             }
             RoomCommand::Leave => {
@@ -165,8 +166,12 @@ impl Evaluation<'_> {
             }
             RoomCommand::Invite { user } => self.invite(*user, Role::Member),
             RoomCommand::Kick { user } => {
-                let Some(target) = state.members.role(*user) else { return refuse(ErrorCode::NotFound) };
-                self.allow(Action::Remove { target })?;
+                // The right is checked first, so that the refusal does not tell a customer who is in a hidden workspace.
+                let target = state.members.role(*user);
+                self.allow(Action::Remove { target: target.unwrap_or(Role::Guest) })?;
+                if target.is_none() {
+                    return refuse(ErrorCode::NotFound);
+                }
                 Ok(member_event(state, *user, None))
             }
             RoomCommand::Role { user, role } => self.set_role(*user, *role),
@@ -190,7 +195,12 @@ impl Evaluation<'_> {
         encryption::check(self.state, None)?;
         validate::text(text)?;
         require(!self.state.may_have_edit(target, as_of), "the message may have changed; run the import again")?;
-        Ok(EventBody::Edit { target, text: text.to_owned() })
+        Ok(self.edit(target, text))
+    }
+
+    fn edit(&self, target: u64, text: &str) -> EventBody {
+        let silent = self.state.supports(Capability::SafeDefaults) && is_silent_message(self.state, self.facts, target);
+        EventBody::Edit { target, text: text.to_owned(), silent }
     }
 
     fn require_import_target(&self, target: u64) -> Check<()> {

@@ -4,6 +4,7 @@ use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
 use schema::access::RoomAccess;
+use schema::level::{Capability, FeatureLevel};
 use schema::peer::RoomSnapshot;
 use schema::{Cmid, Event, EventBody, RoomKind, RoomSettings};
 
@@ -39,6 +40,8 @@ pub struct State {
     pub(super) access_seq: u64,
     /// No message at or below this seq remains.
     pub floor: u64,
+    /// The cluster's level, which decides what new events may contain.
+    pub feature_level: FeatureLevel,
     recent: Recent,
     /// Invariant: holds (seq, target) of each deletion in `recent`. History records the older ones.
     deletions: VecDeque<(u64, u64)>,
@@ -94,12 +97,17 @@ impl State {
     pub fn is_deleted(&self, seq: u64) -> bool {
         seq <= self.floor || self.deleted.contains(&seq)
     }
-    /// Times rise, unless a wrong clock has left the room far ahead: then it returns to the present.
+    pub(super) fn supports(&self, capability: Capability) -> bool {
+        self.feature_level >= capability.level()
+    }
+    /// Times never fall, unless a wrong clock has left the room far ahead: then it returns to the present.
     pub(super) fn next_event_time(&self, now_ms: u64) -> u64 {
-        if self.is_far_ahead(now_ms) { now_ms } else { now_ms.max(self.at + 1) }
+        // Earlier releases tell a room's events apart by their times.
+        let earliest = self.at + u64::from(!self.supports(Capability::SafeDefaults));
+        if self.is_far_ahead(now_ms) { now_ms } else { now_ms.max(earliest) }
     }
     pub(super) fn is_far_ahead(&self, now_ms: u64) -> bool {
-        // A busy room gets ahead without a wrong clock, by at most 1 ms per event.
+        // With distinct times, a busy room got ahead without a wrong clock, by at most 1 ms per event.
         self.at > now_ms + TOLERANCE_MS + self.head
     }
     /// Adds the next event, either newly admitted or read during activation.

@@ -53,7 +53,6 @@ pub struct Peers {
     receiver: OnceLock<Weak<dyn PeerReceiver>>,
     /// Events that arrived before start-up. The link's flow control limits their size.
     buffered: NodeMutex<Vec<LinkEvent>>,
-    #[doc(hidden)]
     pub recovery: Arc<Recovery>,
     /// The owners that the latest failover replaced.
     pub(crate) failed_owners: watch::Sender<Vec<NodeId>>,

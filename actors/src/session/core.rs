@@ -17,8 +17,6 @@ pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{ReadChange, Rooms};
 use crate::error::Refused;
 
-pub use crate::compat::aliases::session_core::*;
-
 pub const BEYOND_HEAD: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
 
 const DRAFT_CHANGED: Refused = Refused { code: ErrorCode::IdConflict, why: "field `replaces`: the draft has changed; merge it and retry" };
@@ -80,10 +78,6 @@ pub enum Input {
         id: u32,
         room: RoomId,
         from: Option<u64>,
-    },
-    Delivered {
-        room: RoomId,
-        seq: u64,
     },
     Draft {
         connection: ConnectionId,
@@ -278,14 +272,15 @@ impl Core {
                     Some(_) if seq > 0 => effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) }),
                     _ => {}
                 }
-                self.handle_delivered(room, delivered, effects);
+                if self.rooms.deliver(room, delivered) {
+                    effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
+                }
             }
             Input::Misread { connection, id, room } => {
                 let why = if self.rooms.has(room) { BEYOND_HEAD } else { ErrorCode::NotFound.into() };
                 effects.push(Effect::Send { connection, event: ServerEvent::Error(why.refusal(id)) });
             }
             Input::Unread { connection, id, room, from } => self.handle_unread(connection, id, room, from, effects),
-            Input::Delivered { room, seq } => self.handle_delivered(room, seq, effects),
             Input::Draft { connection, id, room, text } => self.handle_draft(connection, id, room, text, effects),
             Input::Presence { connection, id, status } => {
                 // A user cannot choose `Offline`, which only results from closing the last connection.
@@ -347,12 +342,6 @@ impl Core {
         }
         if !change.mentions.is_empty() {
             effects.push(Effect::ForgetMentions { room, seqs: change.mentions });
-        }
-    }
-
-    fn handle_delivered(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
-        if self.rooms.deliver(room, seq) {
-            effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
         }
     }
 

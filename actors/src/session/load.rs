@@ -92,11 +92,6 @@ fn take_read_mentions(user: UserId, loaded: &mut Loaded) -> Vec<Write> {
     deletions
 }
 
-/// The released name of [`load`] for callers that need only the rooms.
-pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
-    load(ctx, user, snapshot).await
-}
-
 pub(super) fn with_snapshot(connections: Loaded, personal: UserState, RoomUpdates { roles, mentions }: RoomUpdates) -> Loaded {
     Loaded {
         rooms: roles.into_iter().map(|(room, role, seq)| (room, (role, seq))).collect(),

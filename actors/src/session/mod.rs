@@ -22,10 +22,9 @@ mod service;
 mod unsaved;
 mod unsaved_markers;
 
-pub use crate::compat::aliases::session::*;
 pub use actor::{SessionActor, SessionMessage};
 pub use cache::{CacheGeneration, SessionCache};
 pub use core::Attachment;
-pub use load::{load, load_rooms};
+pub use load::load;
 pub use outside_writes::BackgroundSaves;
 pub(crate) use service::Sessions;

@@ -6,7 +6,6 @@ use cluster::NodeId;
 use schema::ConnectionId;
 use schema::draft::Precondition;
 
-pub use crate::compat::aliases::session_pending_response::*;
 use crate::delivery::subscribers::Subscribers;
 pub use crate::delivery::unavailable;
 use crate::routing::Peers;

@@ -159,8 +159,6 @@ fn to_input(connection: ConnectionId, event: ClientEvent, is_beyond_head: bool) 
         ClientEvent::Unread(e) if is_beyond_head => Input::Misread { connection, id: e.id, room: e.room },
         ClientEvent::Read(e) => Input::Read { connection: Some(connection), id: e.id, room: e.room, seq: e.seq, ordinal: e.ordinal },
         ClientEvent::Unread(e) => Input::Unread { connection, id: e.id, room: e.room, from: e.from },
-        // Nodes send these to the room's owner instead. The arm stays for callers of the released interface.
-        ClientEvent::Delivered(e) => Input::Delivered { room: e.room, seq: e.seq },
         ClientEvent::Draft(e) => Input::Draft { connection, id: e.id, room: e.room, text: e.text },
         ClientEvent::Presence(e) => Input::Presence { connection, id: e.id, status: e.status },
         _ => return None,

@@ -31,5 +31,3 @@ pub use crate::journal::{
 };
 pub use actor::SlotActor;
 pub(crate) use context::SlotContext;
-
-pub use crate::compat::aliases::slot::*;

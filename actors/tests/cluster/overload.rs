@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use schema::client::{ClientEvent, RoomCommand, Typing};
 use schema::peer::PeerMessage;
-use schema::server::Refusal;
+use schema::refusal::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 use store::sim::Fault;
 
@@ -14,7 +14,7 @@ use crate::support::{TestCluster, connection_id, header, post};
 const LATE: Duration = Duration::from_secs(1);
 
 /// Posts through node `entry` until a post is refused.
-async fn flood(cluster: &TestCluster, entry: u64, user: UserId, room: RoomId) -> Refusal {
+async fn flood(cluster: &TestCluster, entry: u64, user: UserId, room: RoomId) -> RequestError {
     let mut head = 1;
     for _ in 0..2_000 {
         match cluster.node(entry).submit(user, header(room, head), post("flood")).await.unwrap() {
@@ -140,7 +140,7 @@ async fn a_late_runtime_shows_in_health_but_refuses_no_single_post() {
 
 /// Posts to one room after another for 60 turns of the runtime, each of which takes `turn`. A write takes `write_turns` of them. Returns
 /// the refusals.
-async fn post_at_pace(turn: Duration, write_turns: usize, posts_per_turn: usize) -> Vec<Refusal> {
+async fn post_at_pace(turn: Duration, write_turns: usize, posts_per_turn: usize) -> Vec<RequestError> {
     let cluster = TestCluster::new(1).await;
     let ada = cluster.user_owned_by(1);
     let mut rooms = Vec::new();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::room::policy::{Candidate, Policy, Review, Ruling};
 use actors::worker_queue::WorkerCommand;
-use actors::{Command, Reply, Submission};
+use actors::{Destination, Submission};
 use schema::ServerEvent;
 use schema::refusal::{Reason, RequestError};
 use schema::wire::Format;
@@ -41,8 +41,8 @@ async fn reason_reaches_callers_and_connections_on_the_owner_and_on_another_node
         entry.node.submit([submission]);
         assert_eq!(response.await, Err(denial()), "node {n}");
 
-        let reply = Reply::Connection { connection: connection_id(7), id: 5 };
-        entry.node.command(Command { user, order: header(room, 1), act: post("hello"), reply });
+        let reply = Destination::Connection { connection: connection_id(7), id: 5 };
+        entry.node.submit([Submission { user, header: header(room, 1), act: post("hello"), destination: reply }]);
         let error = |command: &WorkerCommand| match command {
             WorkerCommand::Send { event, .. } if matches!(event.event(), ServerEvent::Error(_)) => Some(event.bytes(Format::Json).clone()),
             _ => None,

@@ -269,21 +269,14 @@ async fn series_of_markers_waits_for_no_batch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn sender_stores_a_read_receipt_that_the_owner_may_not() {
-    for is_cut in [true, false] {
-        let fixture = Fixture::new().await;
-        let cluster = &fixture.cluster;
-        let member = (2..=MEMBERS).find(|member| cluster.owner(cluster.session_slot(user(*member))) == NodeId(1)).unwrap();
-        if is_cut {
-            cluster.net.cut(NodeId(1), NodeId(3));
-        } else {
-            cluster.node(1).ring.set_feature_level(schema::level::Capability::ReleaseCheck.level());
-            cluster.node(1).swallow(|message| matches!(message, PeerMessage::Receipt { .. }));
-        }
-        fixture.read(member, HEAD);
-        pass(UNTIL_STORED_S).await;
-        assert!(fixture.written.lock().iter().any(|key| key.table == Table::Receipts), "cut: {is_cut}");
-    }
+async fn sender_stores_a_read_receipt_that_cannot_reach_the_owner() {
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    let member = (2..=MEMBERS).find(|member| cluster.owner(cluster.session_slot(user(*member))) == NodeId(1)).unwrap();
+    cluster.net.cut(NodeId(1), NodeId(3));
+    fixture.read(member, HEAD);
+    pass(UNTIL_STORED_S).await;
+    assert!(fixture.written.lock().iter().any(|key| key.table == Table::Receipts));
 }
 
 #[tokio::test(start_paused = true)]

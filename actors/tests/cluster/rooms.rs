@@ -1,7 +1,7 @@
 //! A room behaves the same for its members whichever node owns it.
 
 use actors::worker_queue::WorkerCommand;
-use actors::{Command, Reply};
+use actors::{Destination, Submission};
 use cluster::{Kind, slot_of};
 use schema::client::RoomCommand;
 use schema::peer::{PeerMessage, UserChange};
@@ -37,8 +37,8 @@ async fn remote_sender_gets_its_acknowledgement_and_the_event() {
     let user = cluster.user_owned_by(2);
     let room = cluster.create_group(1, 1, user, &[]).await;
     cluster.node(2).attach(user, 7, Vec::new()).await;
-    let reply = Reply::Connection { connection: connection_id(7), id: 5 };
-    cluster.node(2).node.command(Command { user, order: header(room, 1), act: post("hello"), reply });
+    let reply = Destination::Connection { connection: connection_id(7), id: 5 };
+    cluster.node(2).node.submit([Submission { user, header: header(room, 1), act: post("hello"), destination: reply }]);
     let seq = cluster
         .node(2)
         .wait_for_event(7, |event| if let ServerEvent::Ok(done) = event { done.seq.filter(|_| done.id == 5) } else { None })

@@ -36,7 +36,7 @@ fn events(actions: &[(u8, u8, u8)]) -> Vec<Event> {
         let body = match (kind, target) {
             _ if seq == 1 => created.clone(),
             (0..4, _) | (_, None) => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
-            (4..6, Some(target)) => EventBody::Edit { target, text },
+            (4..6, Some(target)) => EventBody::Edit { target, text, silent: false },
             (6, Some(target)) => EventBody::Delete { target, reason: None },
             (7, Some(target)) => EventBody::Pin { target, on: choice % 2 == 0 },
             (_, Some(target)) => EventBody::React { target, emoji: ["+", "-"][usize::from(*choice) % 2].into(), on: choice % 3 > 0 },

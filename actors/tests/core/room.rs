@@ -8,6 +8,7 @@ use actors::room::{Core, Effect, Fact, Need, Outcome, RoomRequest, State, refere
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Thread;
 use schema::event::{Message, Origin};
+use schema::level::{Capability, FeatureLevel};
 use schema::{Cmid, Event, EventBody, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
 
@@ -296,17 +297,29 @@ fn rejection_waits_for_the_events_that_it_depends_on() {
     );
 }
 
-#[test]
-fn event_times_increase_even_when_the_clock_does_not() {
+/// The times of two posts to a room whose last event has the time 5.
+fn times_at(level: FeatureLevel, now_ms: u64) -> Vec<u64> {
     let mut core = Core::new(ROOM, activated(1, 5));
+    core.set_feature_level(level);
     let mut effects = Vec::new();
     for (token, name) in [(1, "a"), (2, "b")] {
         let order = RequestHeader { id: 0, room: ROOM, cmid: cmid(name), after: 5, prev: None };
         let act = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
-        core.handle(Input::Ask(RoomRequest { token, user: user(1), order, act }), 0, &mut effects);
+        core.handle(Input::Ask(RoomRequest { token, user: user(1), order, act }), now_ms, &mut effects);
     }
-    let times: Vec<u64> = effects.iter().filter_map(|e| if let Effect::Submit(event) = e { Some(event.at) } else { None }).collect();
-    assert_eq!(times, [6, 7]);
+    effects.iter().filter_map(|e| if let Effect::Submit(event) = e { Some(event.at) } else { None }).collect()
+}
+
+#[test]
+fn event_times_follow_the_clock_and_never_fall() {
+    assert_eq!(times_at(Capability::SafeDefaults.level(), 9), [9, 9]);
+    assert_eq!(times_at(Capability::SafeDefaults.level(), 0), [5, 5]);
+}
+
+#[test]
+fn event_times_are_distinct_while_an_older_release_may_read_them() {
+    assert_eq!(times_at(Capability::OwnedReceipts.level(), 9), [9, 10]);
+    assert_eq!(times_at(Capability::OwnedReceipts.level(), 0), [6, 7]);
 }
 
 #[test]

@@ -157,7 +157,7 @@ fn rules_of_a_group() {
          kick guest: not_found forbidden forbidden yes yes
          kick moderator: not_found forbidden forbidden forbidden yes
          kick owner: not_found forbidden forbidden forbidden forbidden
-         kick outside: not_found not_found not_found not_found not_found
+         kick outside: not_found forbidden forbidden not_found not_found
          role member moderator: not_found forbidden forbidden forbidden yes
          role guest member: not_found forbidden forbidden yes yes
          role owner member: not_found forbidden forbidden forbidden yes

@@ -35,7 +35,6 @@ fn input(line: &str) -> Input {
             Input::HadRead { room: room_at(1), mark: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
         }
         "unread" => Input::Unread { connection: connection_at(1), id: 1, room: room_at(2), from: words.get(3).map(|_| number(3)) },
-        "delivered" => Input::Delivered { room: room_at(1), seq: number(2) },
         "draft" => Input::Draft { connection: connection_at(1), id: 1, room: room_at(2), text: words.get(3).copied().unwrap_or("").into() },
         "status" => {
             let names =
@@ -156,11 +155,6 @@ fn marker_from_the_previous_owner_does_not_clear_a_later_unread_flag() {
          hadread r5 0 0 12
          -> receipt r5 10 delivered 12",
     );
-}
-
-#[test]
-fn delivery_receipt_is_sent_once() {
-    check("delivered r5 4\n-> receipt r5 0 delivered 4\ndelivered r5 3\ndelivered r6 9");
 }
 
 #[test]

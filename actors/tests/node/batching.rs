@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
-use actors::{Command, Reply};
+use actors::{Destination, Submission};
 use parking_lot::Mutex;
 use schema::{RoomId, ServerEvent, SlotId};
 use store::Journal;
@@ -22,8 +22,13 @@ async fn blocks(fixture: &TestNode) -> usize {
     count
 }
 
-fn command(room: RoomId, id: u32) -> Command {
-    Command { user: user(1), order: header(room, 1), act: post("hi"), reply: Reply::Connection { connection: connection_id(0), id } }
+fn command(room: RoomId, id: u32) -> Submission {
+    Submission {
+        user: user(1),
+        header: header(room, 1),
+        act: post("hi"),
+        destination: Destination::Connection { connection: connection_id(0), id },
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -33,7 +38,7 @@ async fn batched_requests_become_one_block_and_one_batch_after_their_responses()
     fixture.connect(user(1), 0, Vec::new()).await.unwrap();
     fixture.wait_for_initial_sync(0).await;
     let before = blocks(&fixture).await;
-    fixture.node.commands((1..=4).map(|id| command(room, id)));
+    fixture.node.submit((1..=4).map(|id| command(room, id)));
     let commands = fixture.next_batch(|queued| matches!(queued, WorkerCommand::Send { .. } | WorkerCommand::Batch { .. })).await;
     let kinds: Vec<String> = commands.iter().map(kind).collect();
     assert_eq!(kinds, ["ok", "ok", "ok", "ok", "batch of 4"]);

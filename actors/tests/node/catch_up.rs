@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::history::{Confirmation, Reader, View};
-use actors::peer::{PeerTransport, Peers, serve_tail};
+use actors::peer::{PeerTransport, Peers, serve_excerpt};
 use actors::subscribers::Subscribers;
 use actors::worker_queue::WorkerQueue;
 use bytes::Bytes;
@@ -170,7 +170,7 @@ async fn confirmation_from_a_former_owner_is_ignored() {
 #[tokio::test(start_paused = true)]
 async fn former_owner_redirects_a_tail_request_at_once() {
     let node = subscriber_node().await;
-    let request_tail = |version| serve_tail(&node.reader, (node.room, 0), version, Confirmation::Lately);
+    let request_tail = |version| serve_excerpt(&node.reader, (node.room, 0), actors::history::ALL_MESSAGES, version, Confirmation::Lately);
     assert_eq!(request_tail(1).now_or_never(), Some(PeerResponse::Elsewhere), "the caller has an older table");
     assert_eq!(request_tail(3).now_or_never(), None, "a newer table may assign the room to this node");
 }

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use actors::history::{AnnotatedMessages, PageStart};
-use actors::node::{InboxQuery, RoomSelection, UnreadFilter};
+use actors::node::{InboxEntry, InboxQuery, RoomSelection, UnreadFilter};
 use actors::{Config, Node};
 use futures_util::future::BoxFuture;
 use schema::client::RoomCommand;
 use schema::fate::Removal;
 use schema::record::{RoomListEntry, Table};
+use schema::rest::OlderUnread;
 use schema::server::RoomState;
 use schema::{ErrorCode, Event, Role, RoomId, RoomKind, RoomSettings, UserId, limits};
 use store::{Records, Write};
@@ -79,18 +80,55 @@ async fn pages_list_each_room_once_by_recent_activity() {
     }
 }
 
+fn silent(text: String) -> RoomCommand {
+    RoomCommand::post(schema::event::Message { text, ..Default::default() }.with_silent(true))
+}
+
+async fn only_entry(fixture: &TestNode, member: u8) -> InboxEntry {
+    fixture.node.inbox(user(member), page_of(1)).await.unwrap().0.remove(0)
+}
+
 #[tokio::test]
-async fn a_long_run_of_silent_messages_is_not_unread() {
+async fn a_long_run_of_silent_and_own_messages_is_not_unread() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
-    append(&fixture, 1, room, post("hello")).await;
-    let silent = schema::event::Message { text: format!("<@{}>", user(2)), ..Default::default() }.with_silent(true);
-    for _ in 0..limits::UNREAD_EVENTS_MAX + 50 {
-        append(&fixture, 1, room, RoomCommand::post(silent.clone())).await;
+    let hello = append(&fixture, 1, room, post("hello")).await;
+    append(&fixture, 1, room, post("again")).await;
+    for _ in 0..600 {
+        append(&fixture, 1, room, silent(format!("<@{}>", user(2)))).await;
+        append(&fixture, 2, room, post("own")).await;
     }
-    let state = fixture.node.rooms(user(2)).await.unwrap().remove(0);
-    assert!(state.mentions.is_empty());
-    assert_eq!(unread(&fixture.node, user(2), state).await, Some(1));
+    let entry = only_entry(&fixture, 2).await;
+    assert!(entry.state.mentions.is_empty());
+    assert_eq!((entry.state.unread, entry.uncounted.len()), (Some(2), 1_000));
+    assert_eq!(entry.older, Some(OlderUnread { through: 203, ordinal: 202, unread: vec![hello, hello + 1] }));
+    assert_eq!(only_entry(&fixture, 1).await.state.unread, Some(600));
+
+    // Both reach a chunk that is cached by now.
+    append(&fixture, 1, room, delete(hello)).await;
+    assert_eq!(only_entry(&fixture, 2).await.state.unread, Some(1));
+    fixture.execute(UserId::SYSTEM, header(room, 1_204), RoomCommand::DropHistory { through: 103, ordinal: 102 }).await.unwrap();
+    assert_eq!(only_entry(&fixture, 2).await.state.unread, Some(0));
+    assert_eq!(only_entry(&fixture, 1).await.state.unread, Some(550));
+}
+
+#[tokio::test]
+async fn an_edit_of_a_silent_message_mentions_nobody() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let mention = |target| RoomCommand::Edit { target, text: format!("<@{}> <@channel>", user(2)) };
+    let old = append(&fixture, 1, room, silent("old".into())).await;
+    // The room reads a target this old from history.
+    for _ in 0..4_200 {
+        append(&fixture, 2, room, post("own")).await;
+    }
+    fixture.node.flush().await.unwrap();
+    let recent = append(&fixture, 1, room, silent("recent".into())).await;
+    let ordinary = append(&fixture, 1, room, post("ordinary")).await;
+    for target in [old, recent, ordinary] {
+        append(&fixture, 1, room, mention(target)).await;
+    }
+    assert_eq!(only_entry(&fixture, 2).await.state.mentions, [ordinary]);
 }
 
 #[tokio::test]
@@ -207,14 +245,20 @@ async fn unread_leaves_out_own_and_deleted_messages() {
 }
 
 #[tokio::test]
-async fn own_messages_before_the_examined_events_count_as_unread() {
+async fn a_count_is_exact_up_to_its_cap() {
     let fixture = TestNode::new().await;
-    let room = fixture.create_group(user(1), &[]).await;
-    for after in 1..=limits::UNREAD_EVENTS_MAX + 3 {
-        fixture.post(user(1), room, after, "own").await.unwrap();
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    for _ in 0..limits::UNREAD_MAX + 5 {
+        append(&fixture, 1, room, post("hello")).await;
     }
-    let state = fixture.node.room(user(1), room).await.unwrap();
-    assert_eq!(unread(&fixture.node, user(1), state).await, Some(3));
+    assert_eq!(only_entry(&fixture, 1).await.state.unread, Some(0));
+    let entry = only_entry(&fixture, 2).await;
+    assert_eq!(
+        (entry.state.unread, entry.older),
+        (Some(limits::UNREAD_MAX), Some(OlderUnread { through: 6, ordinal: 5, unread: Vec::new() }))
+    );
+    let state = RoomState { read_seq: 7, read_ordinal: 6, ..entry.state };
+    assert_eq!(unread(&fixture.node, user(2), state).await, Some(limits::UNREAD_MAX - 1));
 }
 
 #[tokio::test]

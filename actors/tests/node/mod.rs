@@ -27,6 +27,7 @@ mod recording;
 mod recovery;
 mod restart;
 mod rooms;
+mod rpc;
 mod session_cache;
 mod snapshot;
 mod snapshot_work;

@@ -78,7 +78,7 @@ async fn shared_cache_serves_other_nodes_until_the_room_advances() {
         if head > 2 * PAGE {
             let (reply, response) = tokio::sync::oneshot::channel();
             let (order, act) = (header(room, head - 1), crate::support::post("news"));
-            node.command(actors::Command { user: user(1), order, act, reply: actors::Reply::Once(reply) });
+            node.submit([actors::Submission { user: user(1), header: order, act, destination: actors::Destination::Caller(reply) }]);
             response.await.unwrap().unwrap();
         }
         let before = counting.reads(Table::Annotations);
@@ -111,7 +111,12 @@ async fn cached_page_is_never_stale_or_served_to_a_removed_member() {
     counting.may_read.add_permits(1000);
     let act = async |act: RoomCommand, head: u64| {
         let (reply, response) = tokio::sync::oneshot::channel();
-        node.command(actors::Command { user: user(1), order: header(room, head), act, reply: actors::Reply::Once(reply) });
+        node.submit([actors::Submission {
+            user: user(1),
+            header: header(room, head),
+            act,
+            destination: actors::Destination::Caller(reply),
+        }]);
         response.await.unwrap().unwrap().seq
     };
     let (mut head, mut member_reads) = (2 * PAGE, Vec::new());

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::{Command, Config, Node, Reply};
+use actors::{Config, Destination, Node, Submission};
 use schema::client::RoomCommand;
 use schema::limits::SEGMENT_MS_MAX;
 use schema::record::{HistoryRow, User, Watermark};
@@ -29,7 +29,7 @@ fn ensure(holds: bool, violation: &str) -> Result<(), String> {
 /// Submits a command, which must get the seq after `head`.
 async fn submit(node: &Node, head: u64, act: RoomCommand) -> Result<(), String> {
     let (reply, response) = oneshot::channel();
-    node.command(Command { user: user(1), order: header(room(), head), act, reply: Reply::Once(reply) });
+    node.submit([Submission { user: user(1), header: header(room(), head), act, destination: Destination::Caller(reply) }]);
     match timeout(Duration::from_secs(60), response).await {
         Ok(Ok(Ok(committed))) => ensure(committed.seq == head + 1, "a seq was reused"),
         other => Err(format!("not acknowledged: {other:?}")),

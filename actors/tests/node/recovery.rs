@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::history::project::resume;
+use actors::history::project::Resumption;
 use actors::{Config, Node};
 use schema::block::Block;
 use schema::record::Installation;
@@ -45,7 +45,9 @@ async fn start_again(store: &SimStore) -> Result<Node, String> {
 
 async fn resume_and_start(store: &SimStore) -> (TestNode, Vec<LostEvents>) {
     store.with(|core| core.restart());
-    let resumed = resume(store, store, store.grant() << 16, || {}).await.unwrap();
+    let on_progress = &|_: &'static str, _: usize, _: usize| {};
+    let resumption = Resumption { journal: store, records: store, epoch: store.grant() << 16, keeps_edit_history: true, on_progress };
+    let resumed = resumption.run().await.unwrap();
     assert_ne!(resumed.installation, InstallationId::default());
     store.with(|core| core.restart());
     (TestNode::with_config(config(resumed.installation), store.clone()).await, resumed.lost_events)

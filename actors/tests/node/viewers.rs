@@ -37,7 +37,8 @@ async fn each_policy_admits_its_viewers_and_a_missing_room_admits_none() {
         fixture.set_access(user(1), room, RoomAccess { viewers, ..RoomAccess::default() }).await.unwrap();
         for (rank, (has_token, user)) in [(true, None), (false, Some(user(9))), (false, None)].into_iter().enumerate() {
             connection += 1;
-            let result = fixture.subscribe(ViewerRequest { has_token, user, ..anonymous(room, connection) }).await;
+            let result =
+                fixture.subscribe(ViewerRequest { lease: has_token.then(Default::default), user, ..anonymous(room, connection) }).await;
             assert_eq!(result.map(drop), if rank < admitted { Ok(()) } else { Err(ErrorCode::NotFound) }, "{viewers:?}, viewer {rank}");
         }
     }

@@ -63,7 +63,8 @@ impl Room {
     pub fn on_loaded(&mut self, state: Result<State, store::Error>) -> Result<bool, ()> {
         match state {
             Ok(state) => {
-                let core = Core::new(self.id, state);
+                let mut core = Core::new(self.id, state);
+                core.set_feature_level(schema::level::FeatureLevel::CURRENT);
                 self.core = Some(if self.env.ring.is_some() { core.clustered() } else { core });
             }
             Err(_) if self.tries >= LOAD_RETRIES_MAX => return Err(()),

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use actors::peer::Peers;
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
-use actors::{ClusterContext, Command, Config, ConnectRequest, Node, Reply};
+use actors::{ClusterContext, Config, ConnectRequest, Destination, Node, Submission};
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
 use schema::client::{ClientEvent, Read, RequestHeader, Resume, RoomCommand};
@@ -127,9 +127,14 @@ impl TestNode {
         self.worker.queue.get().unwrap().set_delay(delay);
     }
 
-    pub fn submit(&self, user: UserId, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, Refusal>> {
+    pub fn submit(
+        &self,
+        user: UserId,
+        order: RequestHeader,
+        act: RoomCommand,
+    ) -> oneshot::Receiver<Result<rest::Committed, schema::refusal::RequestError>> {
         let (reply, response) = oneshot::channel();
-        self.node.command(Command { user, order, act, reply: Reply::Once(reply) });
+        self.node.submit([Submission { user, header: order, act, destination: Destination::Caller(reply) }]);
         response
     }
     pub async fn execute(&self, user: UserId, order: RequestHeader, act: RoomCommand) -> Result<rest::Committed, ErrorCode> {

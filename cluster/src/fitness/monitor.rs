@@ -37,7 +37,7 @@ pub struct StoreLatency {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     pub store: StoreAccess,
-    /// `None` until enough probes have ended, and from releases up to 0.5.0.
+    /// `None` until enough probes have ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store_latency: Option<StoreLatency>,
     /// The nodes that this one cannot connect to on the cluster lane.

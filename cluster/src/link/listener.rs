@@ -43,7 +43,6 @@ pub trait LinkHandler: Send + Sync + 'static {
         drop(request);
     }
     /// Decides which silent connections stay open. By default none does.
-    #[doc(hidden)]
     fn quiet_links(&self) -> QuietLinks {
         QuietLinks::default()
     }

@@ -42,7 +42,6 @@ struct DialledPeer {
 
 impl Mesh {
     /// The timeout of a request that waits for an event. Its duration says nothing about the peer's fitness.
-    #[doc(hidden)]
     pub const WAITING_TIMEOUT: Duration = Duration::from_secs(25);
 
     /// Creates a mesh without peers. Its connections run on the current runtime, wherever its methods are called later.
@@ -51,7 +50,6 @@ impl Mesh {
     }
 
     /// Like [`Self::new`], but idle connections rest as `quiet_links` allows.
-    #[doc(hidden)]
     pub fn with_quiet_links<T: Transport>(
         transport: Arc<T>,
         local: NodeId,

@@ -28,7 +28,6 @@ mod tcp;
 mod tls;
 mod transport;
 
-pub use crate::compat::aliases::link::*;
 pub use authority::{Authority, AuthorityError, CertificateRequest, Credentials, NODE_CERTIFICATE_LIFETIME, fingerprint};
 pub use bootstrap::{BootstrapRequest, send_bootstrap_request};
 pub use codec::{Decoder, FrameError, encode};
@@ -40,7 +39,6 @@ pub use listener::{LinkHandler, Listener, ReceivedMessage, ReceivedRequest, Send
 pub use mesh::Mesh;
 pub use outbound::{CallError, Limits, Outbound, SendError};
 pub use peer::{ConnectionObserver, DialTarget, Peer, Status};
-#[doc(hidden)]
 pub use quiet::QuietLinks;
 pub use sim::{SimNet, SimTransport};
 pub use tcp::TcpTransport;

@@ -28,7 +28,6 @@ const BUSY_PEER_FACTOR: u32 = 5;
 const HANDSHAKE_TURN: Duration = Duration::from_millis(250);
 
 /// The policy for each peer, shared by a node's meshes and its listener. At first every connection is watched.
-#[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct QuietLinks(Arc<Inner>);
 

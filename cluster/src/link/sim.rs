@@ -106,11 +106,9 @@ impl SimNet {
         self.0.faults.send_modify(|faults| _ = faults.cut.remove(&(from, to)));
     }
     /// Holds all bytes of the connections that `from` dials to `to`, like a firewall in front of `to`'s port.
-    #[doc(hidden)]
     pub fn block_dialling(&self, from: NodeId, to: NodeId) {
         self.0.faults.send_modify(|faults| _ = faults.blocked.insert((from, to)));
     }
-    #[doc(hidden)]
     pub fn allow_dialling(&self, from: NodeId, to: NodeId) {
         self.0.faults.send_modify(|faults| _ = faults.blocked.remove(&(from, to)));
     }
@@ -129,7 +127,6 @@ impl SimNet {
     }
 
     /// How often bytes from `node` were delivered so far, which approximates its packets with data.
-    #[doc(hidden)]
     pub fn writes_by(&self, node: NodeId) -> u64 {
         self.0.writes.lock().get(&node).copied().unwrap_or(0)
     }

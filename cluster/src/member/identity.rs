@@ -31,7 +31,6 @@ pub fn discard_authority(dir: &Path) -> Result<(), Error> {
 }
 
 impl Member {
-    #[doc(hidden)]
     pub fn cluster_id(&self) -> Result<[u8; 32], Error> {
         Ok(self.files.authority()?.fingerprint()?)
     }

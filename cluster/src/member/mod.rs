@@ -4,7 +4,6 @@
 //! With an empty directory the node founds a one-node cluster, or joins one with a token. From then on the directory holds its identity.
 
 mod files;
-#[doc(hidden)]
 pub mod identity;
 mod join;
 pub(crate) mod probe;
@@ -29,11 +28,9 @@ use crate::ring::Ring;
 use crate::state::{Command, Outcome, Spec};
 use files::KeyFiles;
 
-pub use crate::compat::aliases::member::*;
 pub use crate::link::NODE_CERTIFICATE_LIFETIME;
 pub use join::JoinRequest;
 pub use probe::MembershipQuery;
-#[doc(hidden)]
 pub use probe::is_issuer_running;
 pub use start::{StartMode, init, start_mode};
 pub use token::{InvalidToken, Token};
@@ -125,7 +122,6 @@ impl Member {
     }
 
     /// The feature level that the store must have before this node serves, so that it refuses the members that this node cannot run beside.
-    #[doc(hidden)]
     pub fn required_level(&self) -> FeatureLevel {
         self.required_level
     }
@@ -179,7 +175,6 @@ impl Member {
     }
 
     /// Leaves the cluster permanently, as `Membership::retire` describes.
-    #[doc(hidden)]
     pub async fn retire(&self) -> Result<(), Error> {
         tokio::select! {
             retired = self.membership.retire() => retired?,

@@ -78,7 +78,6 @@ fn outdated_error(node: NodeId) -> Error {
 }
 
 /// Whether the node that issued the token, or another node of its cluster, runs at the token's address.
-#[doc(hidden)]
 pub async fn is_issuer_running(token: &Token) -> std::io::Result<bool> {
     let transport = TcpTransport::listen(None).await?;
     // Any response will do, also the refusal that this query gets.

@@ -70,7 +70,6 @@ impl Member {
     }
 
     /// Like [`Self::start`], but the node gets no further slots until the caller calls `Membership::accept_slots`.
-    #[doc(hidden)]
     pub async fn start_without_slots(config: Config, chat: Arc<dyn LinkHandler>) -> Result<Self, Error> {
         Self::start_on_tcp(config, chat, Readiness::Starting).await
     }

@@ -32,7 +32,6 @@ impl Membership {
     }
 
     /// Declares that this node serves, so that it gets its share of the slots. A drain stays in force.
-    #[doc(hidden)]
     pub async fn accept_slots(&self) {
         self.set_starting(false).await;
     }

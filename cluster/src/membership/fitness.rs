@@ -130,7 +130,6 @@ impl Fitness {
     }
 }
 
-#[doc(hidden)]
 impl Membership {
     /// Until this is called, the node reports a working store and the system's time.
     pub fn set_environment(&self, environment: Arc<dyn Environment>) {

@@ -73,7 +73,6 @@ use peers::DiscoveredAddress;
 use quiet::Quiet;
 use quorum::Quorum;
 
-pub use crate::compat::aliases::membership::*;
 pub use crate::raft::Identity;
 pub use start::{Config, FOUNDER, RaftStorage};
 pub use status::ClusterStatus;
@@ -271,14 +270,12 @@ impl Membership {
     }
 
     /// Waits until Raft has stopped on this node, as it does for good after a failed write. Only a restart helps.
-    #[doc(hidden)]
     pub async fn stopped(&self) -> Error {
         let mut role = self.inner.raft.server_metrics();
         while role.changed().await.is_ok() {}
         self.check_running().err().unwrap_or_else(|| Error::Stopped("the membership thread exited".into()))
     }
 
-    #[doc(hidden)]
     pub fn check_running(&self) -> Result<(), Error> {
         self.inner.raft.metrics().borrow().running_state.clone().map_err(|fatal| Error::Stopped(fatal.to_string()))
     }
@@ -306,7 +303,6 @@ impl Membership {
     }
 
     /// A member whose last registered release is too old to run beside this node. It may be stopped.
-    #[doc(hidden)]
     pub fn outdated_member(&self) -> Option<NodeId> {
         self.state().nodes.iter().find(|(_, node)| self.is_outdated(&node.spec.release)).map(|(id, _)| *id)
     }

@@ -24,7 +24,6 @@ const WITNESS_WAIT_MS: u64 = 150;
 
 impl Membership {
     /// Probes use this chat lane from now on. Without one they are empty and use the cluster lane.
-    #[doc(hidden)]
     pub fn probe_through(&self, chat: &Arc<Mesh>) {
         *self.inner.fitness.chat.lock() = Arc::downgrade(chat);
     }

@@ -59,7 +59,6 @@ impl Membership {
     }
 
     /// Whether one more failure would lose the quorum. `None` also once it is lost.
-    #[doc(hidden)]
     pub fn quorum_risk(&self) -> Option<QuorumRisk> {
         let status = self.status();
         if status.no_quorum_since.is_some() {

@@ -28,7 +28,6 @@ impl Membership {
 
     /// Removes this node, which must have stopped serving. Slots that it still owns fail over. The call waits, and the node keeps
     /// voting, for as long as there is no quorum or no active node.
-    #[doc(hidden)]
     pub async fn retire(&self) -> Result<(), Error> {
         self.inner.is_retiring.store(true, Ordering::Relaxed);
         let node = self.node();

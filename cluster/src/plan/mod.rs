@@ -14,7 +14,6 @@ use schema::record::SLOTS;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-pub use crate::compat::aliases::plan::*;
 pub use outages::{ABSENCE_MS, Outages};
 pub use voters::{QuorumRisk, VOTERS_MAX, quorum_risk, voters, voters_without_absent};
 
@@ -27,7 +26,6 @@ pub fn moves_in_flight_max(state: &State) -> usize {
 }
 
 /// The same share of the rooms moves at once whatever the slot count, so that a drain takes as many batches.
-#[doc(hidden)]
 pub fn default_moves_in_flight(state: &State) -> usize {
     MOVES_IN_FLIGHT_MAX * (state.slots.len() / usize::from(SLOTS)).max(1)
 }

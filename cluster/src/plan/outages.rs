@@ -6,11 +6,9 @@ use crate::ring::NodeId;
 use crate::state::{State, Status};
 
 /// A member that has been down this long is absent. It is long enough to reboot a machine, or to stop a cluster node by node.
-#[doc(hidden)]
 pub const ABSENCE_MS: u64 = 120_000;
 
 /// One node's observations. Every node keeps them, so that a change of leader restarts no timer.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Outages {
     /// By node and incarnation, so that a return ends an outage even if this node never saw it active.

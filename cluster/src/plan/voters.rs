@@ -24,7 +24,6 @@ pub fn voters(state: &State, current: &BTreeSet<NodeId>, ready: &BTreeSet<NodeId
 ///
 /// Three voters tolerate a failure, which three running ones of five do not. Going below three would gain nothing, and would make the
 /// cluster depend on one disk. The node remains a member, so it can vote again when it returns.
-#[doc(hidden)]
 pub fn voters_without_absent(
     state: &State,
     current: &BTreeSet<NodeId>,
@@ -74,7 +73,6 @@ fn best_candidate(state: &State, current: &BTreeSet<NodeId>, chosen: &BTreeSet<N
 }
 
 /// So many voters are down that one more failure would lose the quorum. It displays as advice for the operator.
-#[doc(hidden)]
 #[derive(Debug, PartialEq, Eq)]
 pub struct QuorumRisk {
     pub down: Vec<NodeId>,
@@ -83,7 +81,6 @@ pub struct QuorumRisk {
 }
 
 /// Returns `None` for a cluster whose only voter runs, and for a rolling restart: one voter is down, and it is in `restarting`.
-#[doc(hidden)]
 pub fn quorum_risk(state: &State, voters: &BTreeSet<NodeId>, restarting: &BTreeSet<NodeId>) -> Option<QuorumRisk> {
     let down: Vec<NodeId> = voters.iter().copied().filter(|id| state.has_status(*id, Status::Down)).collect();
     let running = voters.len() - down.len();

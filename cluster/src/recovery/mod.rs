@@ -117,20 +117,17 @@ impl Recovery {
     }
 
     /// Sets the number of peers, with which the late ones are compared.
-    #[doc(hidden)]
     pub fn set_peer_count(&self, count: usize) {
         self.state.lock().late_peers.total = count;
     }
 
     /// Records work from `node`, whose result it may await for `patience`. Work without a result still earns it the next report.
-    #[doc(hidden)]
     pub fn record_work_from(&self, node: NodeId, patience: Duration) {
         let patience_ms = (patience.as_millis() as u64).max(REPORT_LIFETIME_MS);
         self.waiting_peers.record(node, self.ms_at(Instant::now()) + patience_ms);
     }
 
     /// The peers that have recently sent work. The others could not react to this node's delay.
-    #[doc(hidden)]
     pub fn waiting_peers(&self) -> Vec<NodeId> {
         // On a starved runtime the report itself is late, and the peers' newer work may still be unread.
         self.waiting_peers.at(self.ms_at(Instant::now()).saturating_sub(self.starved_delay_ms()))
@@ -142,7 +139,6 @@ impl Recovery {
     }
 
     /// Like [`Self::delay_ms`], but also follows two long delays. A starved runtime takes many seconds for each sample.
-    #[doc(hidden)]
     pub fn starved_delay_ms(&self) -> u64 {
         self.delay_ms().max(self.repeated_ms.load(Relaxed))
     }

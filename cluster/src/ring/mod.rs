@@ -5,7 +5,6 @@ mod slot;
 mod stale_grants;
 mod table;
 
-pub use crate::compat::aliases::ring::*;
 pub use slot::{Kind, slot_of};
 pub use stale_grants::StaleGrants;
 pub use table::{NodeId, Placement, Ring, Table};

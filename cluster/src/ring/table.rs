@@ -83,7 +83,6 @@ impl Ring {
         self.feature_level.store(level.0, Ordering::Release);
     }
     /// Whether every member has the capability, and the store refuses releases that lack it. Once true, it stays true.
-    #[doc(hidden)]
     pub fn supports(&self, capability: Capability) -> bool {
         self.feature_level() >= capability.level()
     }
@@ -126,7 +125,6 @@ impl Ring {
     }
 
     /// Completes when a table is installed after this call.
-    #[doc(hidden)]
     pub fn changed(&self) -> Notified<'_> {
         self.changed.notified()
     }

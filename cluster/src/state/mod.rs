@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::ring::{NodeId, Placement, Table};
 
-pub use crate::compat::aliases::state::*;
 pub use command::{Command, Outcome, Refusal, Spec};
 
 /// The maximum cluster size, including nodes that are down but not removed.

@@ -13,9 +13,9 @@ use tempfile::TempDir;
 use super::fixture::temp_dir;
 use super::member::{TestNode, config, start_at_with, start_on, wait_for_state};
 
-const OUTDATED: &str = "0.4.0+level.2";
-const PREVIOUS: &str = "0.5.0+level.3";
-const CURRENT: &str = "0.6.0+level.4";
+const OUTDATED: &str = "0.5.0+level.3";
+const PREVIOUS: &str = "0.6.0+level.4";
+const CURRENT: &str = "0.7.0+level.5";
 
 struct Machines {
     net: SimNet,

@@ -45,7 +45,13 @@ final class HubbubClient {
       Http(transport, _addresses, (node) => _connection.requestFailed(node)),
       _scope,
     );
-    _session = Session(_scope, isAnonymous ? null : resumeFrom, outbox, isAnonymous: isAnonymous);
+    _session = Session(
+      _scope,
+      isAnonymous ? null : resumeFrom,
+      outbox,
+      isAnonymous: isAnonymous,
+      tokenProvider: credentials is TokenCredentials ? credentials.provider : null,
+    );
     _connection = Connection(transport, _addresses, _authenticator, _session, _scope);
     unawaited(_run());
   }

@@ -88,7 +88,7 @@ final class InboxRoom {
   /// The time of the latest event.
   final DateTime at;
 
-  /// Unread messages, without own and deleted ones.
+  /// Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more.
   final int unread;
   final int members;
 

@@ -11,6 +11,7 @@ import 'model.dart';
 import 'notices.dart';
 import 'outbox.dart';
 import 'pin_lists.dart';
+import 'renewal.dart';
 import 'scope.dart';
 import 'socket.dart';
 import 'subscriptions.dart';
@@ -22,7 +23,7 @@ const _fetchesMax = 4;
 const _joinMargin = Duration(minutes: 1);
 
 final class Session {
-  Session(this._scope, Positions? saved, ValueStore? store, {required this.isAnonymous}) {
+  Session(this._scope, Positions? saved, ValueStore? store, {required this.isAnonymous, this.tokenProvider}) {
     delivery = Delivery(saved, _reset);
     outbox = Outbox(store, _scope, _headForSend, retrying);
     subscriptions = Subscriptions(
@@ -38,6 +39,7 @@ final class Session {
 
   final Scope _scope;
   final bool isAnonymous;
+  final TokenProvider? tokenProvider;
   late final Delivery delivery;
   late final Outbox outbox;
   late final Subscriptions subscriptions;
@@ -119,6 +121,8 @@ final class Session {
         delivery.skipReactions(body.room, body.get('from'), body.get('to'));
       case 'unsubscribed':
         subscriptions.ended(body.room, body.get('reason'));
+      case 'token_expiring':
+        unawaited(_renew(socket, body.get('room')));
       case 'reconnect':
         namedNode = body.get('node');
         throw HubbubException(
@@ -130,6 +134,16 @@ final class Session {
     }
     readNotices(type, body, _user).forEach(_report);
     _pump();
+  }
+
+  /// The server repeats its notice until a renewal succeeds, so one attempt is enough.
+  Future<void> _renew(Socket socket, String? room) async {
+    try {
+      if (room != null) return await subscriptions.renewToken(socket, room);
+      if (tokenProvider case final provider?) await renew(socket, provider, null);
+    } on HubbubException catch (error) {
+      if (!socket.scope.hasEnded) retrying(error);
+    }
   }
 
   void disconnected() {
@@ -164,7 +178,7 @@ final class Session {
 
   void _ready(Socket socket, Json frame) {
     if (frame.get<int>('level') < 5) {
-      throw const HubbubException('protocol_error', 'the server is too old; upgrade it to 0.4.0 or later');
+      throw const HubbubException('protocol_error', 'the server is too old; upgrade it to 0.6.0 or later');
     }
     final user = _user = frame.get<String>('user');
     delivery.ready(frame, _joinsSince);

@@ -7,12 +7,10 @@ import 'delivery.dart';
 import 'events.dart';
 import 'exception.dart';
 import 'notices.dart';
+import 'renewal.dart';
 import 'scope.dart';
 import 'socket.dart';
 import 'wire.dart';
-
-/// Keeps a `subscribe` below the size at which the server closes the connection.
-const _tokenLengthMax = 8192;
 
 final class Subscription {
   Subscription(this.room, this.name, this.provider, {required this.wantsReactions});
@@ -65,6 +63,13 @@ final class Subscriptions {
   /// Subscribes again from the room's cursor, which ends a `behind`.
   void replay(String room) => _started(room).forEach(_start);
 
+  /// Replaces the room's viewer token before it expires, if a provider supplies it.
+  Future<void> renewToken(Socket socket, String room) async {
+    for (final subscription in _started(room)) {
+      if (subscription.provider case final provider?) subscription.token = await renew(socket, provider, room);
+    }
+  }
+
   void remove(String room) {
     for (final subscription in _all.where((each) => each.room == room).toList()) {
       _end(subscription, const HubbubException('closed', 'unsubscribe was called'));
@@ -102,7 +107,8 @@ final class Subscriptions {
 
   Future<void> _request(Socket socket, Subscription subscription) async {
     if (!_all.contains(subscription)) return;
-    final token = subscription.token ?? await socket.scope.wait(_newToken(subscription), callTimeout);
+    final provider = subscription.provider;
+    final token = subscription.token ?? (provider == null ? null : await tokenFor(socket, provider));
     try {
       await _inTurn(() {
         final Subscription(:room, :name, :recent) = subscription;
@@ -124,11 +130,6 @@ final class Subscriptions {
       _end(subscription, error);
     }
   }
-
-  Future<String?> _newToken(Subscription subscription) => callback('the viewer token provider', () async {
-    final token = (await subscription.provider?.call())?.trim();
-    return (token?.length ?? 0) <= _tokenLengthMax ? token : throw ArgumentError('the token is too long');
-  });
 
   void _accepted(Socket socket, Subscription subscription, Json snapshot) {
     if (!_all.contains(subscription)) return _release(snapshot.room);

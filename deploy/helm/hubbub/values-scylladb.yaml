@@ -1,6 +1,6 @@
 # The production setup: three nodes on an existing ScyllaDB cluster of at least three nodes. See docs/operate/scylladb.md.
 #   kubectl create secret generic hubbub-scylla --from-file=password=./password
-#   helm install chat deploy/helm/hubbub --values deploy/helm/hubbub/values-scylladb.yaml --set config.auth.signup=invite
+#   helm install chat deploy/helm/hubbub --values deploy/helm/hubbub/values-scylladb.yaml
 
 replicaCount: 3
 

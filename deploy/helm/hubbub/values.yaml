@@ -50,7 +50,7 @@ calls:
     key: ""
     secret: ""
 
-# Any other key of hubbub.toml, by section: {auth: {signup: invite}, limits: {connections_per_user_max: 10}}.
+# Any other key of hubbub.toml, by section: {auth: {signup: closed}, limits: {connections_per_user_max: 10}}.
 config: {}
 # A Secret whose keys become environment variables of the nodes, such as HUBBUB_FILES_S3_SECRET or HUBBUB_ENCRYPTION_KEY.
 envSecret: ""
@@ -99,7 +99,7 @@ backup:
 restore:
   # With `helm install`: a backup to restore, while no node runs. See docs/operate/kubernetes.md.
   from: ""
-  # Further arguments of `hubbub restore`, such as [--allow-missing].
+  # Further arguments of `hubbub restore`, such as [--allow-missing] or [--no-ledger].
   args: []
 
 # See docs/operate/kubernetes.md.

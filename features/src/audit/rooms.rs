@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use schema::rest::AuditActor;
 use schema::{Event, EventBody, Role, RoomId, UserId};
+use uuid::Uuid;
 
 use super::{Audit, entry};
 use crate::derive_cmid;
@@ -45,8 +46,8 @@ impl Consumer for Audit {
                 _ => continue,
             };
             targets.push(("room", room.to_string()));
-            // The id depends on the event alone, so a replay writes the same row.
-            let unique = derive_cmid(&[room.as_bytes(), &event.seq.to_be_bytes()]).0;
+            let previous = self.host.event_unchecked(room, event.seq - 1).await?;
+            let unique = entry_suffix(room, event.seq, previous.is_some_and(|previous| previous.at == event.at));
             entries.push(entry(event.at, unique, AuditActor::User(event.user), action, &targets));
         }
         if !entries.is_empty() {
@@ -54,4 +55,15 @@ impl Consumer for Audit {
         }
         Ok(())
     }
+}
+
+/// The part of an entry's id that follows its time. It depends on the history alone, so a replay writes the same row, also after an
+/// upgrade. An event that shares its time with the previous one gets a suffix that sorts after that one's.
+fn entry_suffix(room: RoomId, seq: u64, shares_time: bool) -> Uuid {
+    let hash = derive_cmid(&[room.as_bytes(), &seq.to_be_bytes()]).0;
+    if !shares_time {
+        return hash;
+    }
+    let order = (u128::from(u32::MAX) << 96) | (u128::from(seq) << 48);
+    Uuid::from_u128(order | (hash.as_u128() >> 80))
 }

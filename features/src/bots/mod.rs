@@ -4,7 +4,6 @@ mod buttons;
 mod incoming;
 mod payload;
 mod rendered;
-mod repair;
 pub mod slack;
 
 use schema::record::{BotRecord, CommandRecord, IncomingWebhookRecord, Record};

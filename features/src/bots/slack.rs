@@ -8,9 +8,12 @@ use crate::platform::text;
 use crate::transfer::read::blocks::Converter;
 use crate::transfer::read::markup;
 
-/// Accepts JSON under any content type, or a form with the JSON in `payload`. It repairs common faults. Unknown fields are ignored.
+/// Accepts JSON under any content type, or a form with the JSON in `payload`. Unknown fields are ignored.
 pub fn message_text(body: &[u8]) -> Result<String, Error> {
-    let invalid = |problem: String| Error::new(ErrorCode::BadRequest, format!("the payload is not valid JSON: {problem}"));
+    let invalid = |problem: String| {
+        let advice = "send JSON as the body, or as the field `payload` of a URL-encoded form";
+        Error::new(ErrorCode::BadRequest, format!("the payload is not valid JSON: {problem}; {advice}"))
+    };
     let payload = if body.is_empty() { Value::Null } else { super::payload::parse(body).map_err(invalid)? };
     let convert = |text: &str| {
         // The zero-width space keeps text that the sender escaped from becoming a mention.

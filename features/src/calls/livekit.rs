@@ -77,7 +77,6 @@ impl LiveKit {
     }
 
     /// Creates, inspects and deletes the room of a call that does not exist. `Ok(Some(_))` is a warning.
-    #[doc(hidden)]
     pub async fn check(&self) -> Result<Option<String>, String> {
         let call = CallId(Uuid::new_v4());
         self.request("CreateRoom", call, json!({ "name": call })).await?;
@@ -88,7 +87,6 @@ impl LiveKit {
     }
 
     /// Fails if the last request for a call did.
-    #[doc(hidden)]
     pub fn health_check(&self) -> impl Fn() -> Result<(), String> + use<> {
         self.fault.health_check()
     }

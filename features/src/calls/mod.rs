@@ -75,7 +75,6 @@ impl Calls {
     }
 
     /// The HTTP origins that browsers must be allowed to connect to: the media server's own, and then any wildcard for its regions.
-    #[doc(hidden)]
     pub fn media_origins(&self) -> Vec<String> {
         self.config.livekit.as_ref().map(LiveKit::origins).unwrap_or_default()
     }

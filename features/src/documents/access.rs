@@ -26,9 +26,9 @@ impl Access {
 
     pub async fn check(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
         self.host.permit(user, room, action).await?;
-        // Turning encryption on must not stop anyone from deleting an earlier document.
-        if !matches!(action, Action::DeleteDocument { .. }) && self.host.is_encrypted(room).await? {
-            return Err(Error::new(ErrorCode::Forbidden, "documents are unavailable in end-to-end encrypted rooms"));
+        // Documents are not encrypted, so an encrypted room only keeps its earlier ones, to be read or deleted.
+        if matches!(action, Action::EditDocument) && self.host.is_encrypted(room).await? {
+            return Err(Error::new(ErrorCode::Forbidden, "documents are read-only in end-to-end encrypted rooms"));
         }
         Ok(())
     }

@@ -84,7 +84,7 @@ impl Finder {
 
     async fn readable(&self, user: UserId, room: RoomId) -> Result<Vec<(RoomId, DocumentEntry)>, Error> {
         let entries = catalog::entries(&self.host, room).await?;
-        if entries.is_empty() || self.host.is_encrypted(room).await? || !self.host.may(user, room, Action::Read).await? {
+        if entries.is_empty() || !self.host.may(user, room, Action::Read).await? {
             return Ok(Vec::new());
         }
         Ok(entries.into_iter().map(|entry| (room, entry)).collect())

@@ -139,7 +139,7 @@ impl Documents {
     }
 }
 
-/// Removes a byte order mark and converts Windows line endings.
+/// Converts Windows line endings.
 fn normalize(text: &str) -> String {
-    text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
+    text.replace("\r\n", "\n")
 }

@@ -59,7 +59,6 @@ impl Documents {
     }
 
     /// `user_bytes_max` is the quota that documents share with files. 0 means unlimited.
-    #[doc(hidden)]
     pub fn start_with_quota(host: &Host, _: Moderation, user_bytes_max: u64) -> Arc<Self> {
         let documents = Arc::new(Self {
             host: host.clone(),
@@ -75,7 +74,6 @@ impl Documents {
     }
 
     /// Charges users for operations on a whole document. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn set_meters(&self, meter_of: impl Fn(UserId) -> Meter + Send + Sync + 'static) {
         let _ = self.meters.set(Box::new(meter_of));
     }

@@ -15,8 +15,9 @@ impl KeyServer {
         Ok(self.account(user).await?.backup)
     }
 
-    pub async fn create_backup(&self, user: UserId, request: CreateKeyBackup) -> Result<KeyBackup, Error> {
-        let CreateKeyBackup { auth_data, secrets } = request;
+    /// Errors: `IdConflict` if there is a backup, unless `may_replace`.
+    pub async fn create_backup(&self, user: UserId, request: CreateKeyBackup, may_replace: bool) -> Result<KeyBackup, Error> {
+        let CreateKeyBackup { auth_data, secrets, .. } = request;
         check_bytes("auth_data", &auth_data, signed::BYTES_MAX)?;
         check_bytes("secrets", &secrets, signed::BYTES_MAX)?;
         // A random version is never reused, even after a restore. It stays below 2^53 for JavaScript.
@@ -24,6 +25,9 @@ impl KeyServer {
         let backup = KeyBackup { version, auth_data, secrets };
         let change = |account: &mut KeyAccount| {
             if account.backup.as_ref() != Some(&backup) {
+                if account.backup.is_some() && !may_replace {
+                    return Err(Error::new(ErrorCode::IdConflict, "another device has just created a key backup"));
+                }
                 retire(account);
                 account.backup = Some(backup.clone());
             }

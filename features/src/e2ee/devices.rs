@@ -1,4 +1,4 @@
-//! Registration and removal of encryption devices. Each lives as long as the login that registered it.
+//! Registration and removal of encryption devices. Each lives until its login is revoked, or has been expired for [`Login::KEPT_MS`].
 
 use schema::record::{KeyAccount, KeyDevice, KeyLogId, Login};
 use schema::rest::RegisterKeyDevice;
@@ -17,7 +17,13 @@ impl KeyServer {
         let RegisterKeyDevice { keys, pre_keys } = request;
         signed::check("keys", &keys)?;
         // A trial run, so that a refused device leaves no keys behind.
-        add(&mut self.live_account(own.user).await?, own, &keys)?;
+        let mut account = self.live_account(own.user).await?;
+        let had_other_login = account.devices.iter().any(|device| device.id == own.device && device.login != own.login);
+        add(&mut account, own, &keys)?;
+        if had_other_login {
+            // A restore ends the login, and brings back one-time keys that the device has used since.
+            self.discard_one_time_keys(own).await?;
+        }
         self.store_pre_keys(own, pre_keys).await?;
         self.change_account(own.user, |account| add(account, own, &keys)).await
     }
@@ -37,7 +43,7 @@ impl KeyServer {
         }
     }
 
-    /// The account, after the devices of revoked and expired logins are removed.
+    /// The account, after the devices of revoked and long expired logins are removed.
     pub(super) async fn live_account(&self, user: UserId) -> Result<KeyAccount, Error> {
         let account = self.account(user).await?;
         let ended = self.ended_logins(&account).await?;
@@ -55,8 +61,11 @@ impl KeyServer {
     async fn ended_logins(&self, account: &KeyAccount) -> Result<Vec<LoginId>, Error> {
         let mut logins: Vec<LoginId> = account.devices.iter().map(|device| device.login).collect();
         let keys = logins.iter().map(|login| Login::key_of(account.user, *login)).collect();
+        // Devices that may never return must not keep out a new one.
+        let grace_ms = if account.devices.len() < DEVICES_MAX { Login::KEPT_MS } else { 0 };
         for login in rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten() {
-            logins.retain(|id| *id != login.id || login.revoked || self.host.try_checked_ms().is_some_and(|now| login.expires_at < now));
+            let is_abandoned = self.host.try_checked_ms().is_some_and(|now| login.expires_at.saturating_add(grace_ms) < now);
+            logins.retain(|id| *id != login.id || login.revoked || is_abandoned);
         }
         Ok(logins)
     }

@@ -23,7 +23,7 @@ impl KeyServer {
     }
 
     pub async fn put_identity(&self, user: UserId, request: PutKeyIdentity) -> Result<(), Error> {
-        let PutKeyIdentity { master, self_signing, user_signing, replace } = request;
+        let PutKeyIdentity { master, self_signing, user_signing, replace, .. } = request;
         signed::check("master", &master)?;
         signed::check("self_signing", &self_signing)?;
         signed::check("user_signing", &user_signing)?;

@@ -27,6 +27,14 @@ impl KeyServer {
         rows::modify(&self.host, empty(own.user, own.device), |stored| add(stored, &request)).await
     }
 
+    pub(super) async fn discard_one_time_keys(&self, own: OwnDevice) -> Result<(), Error> {
+        let discard = |stored: &mut PreKeys| {
+            stored.unclaimed.clear();
+            Ok(())
+        };
+        rows::modify(&self.host, empty(own.user, own.device), discard).await
+    }
+
     pub async fn claim(&self, caller: UserId, request: ClaimKeys) -> Result<Vec<ClaimedKey>, Error> {
         check_count("devices", request.devices.len(), ADDRESSES_MAX)?;
         let devices = self.reachable(caller, request.room, &request.devices).await?;

@@ -45,7 +45,6 @@ pub(super) async fn review(records: &dyn Records, storage: &Storage) -> anyhow::
 }
 
 /// For a command that replaces every object. Gives a running installation the time to contest the latest restore, and fails if one does.
-#[doc(hidden)]
 pub async fn require_unshared(storage: &Storage) -> anyhow::Result<()> {
     for second in 0..=CONTEST_MS / 1000 {
         let Some(claim) = storage.claims().await?.into_iter().max_by_key(|claim| claim.installation) else { break };

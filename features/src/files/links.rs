@@ -55,7 +55,7 @@ impl Content {
             None => file.name,
         };
         let size = parts.iter().map(|part| u64::from(part.1)).sum();
-        let version = parts.first().map_or(0, |part| part.0);
+        let version = parts.iter().fold(0, |version, part| version ^ part.0);
         Ok(Self { name, inline: content_type != PLAIN_TYPE, content_type, size, version, file: file.id, parts })
     }
 }

@@ -33,7 +33,7 @@ impl Files {
         task.await.map_err(|_| ErrorCode::Unavailable)?
     }
 
-    async fn find_location(&self, file: &FileRecord) -> Result<Findings, Error> {
+    pub(super) async fn find_location(&self, file: &FileRecord) -> Result<Findings, Error> {
         let storage = self.storage()?.clone();
         let runtime = Handle::current();
         let id = file.id;
@@ -64,7 +64,7 @@ impl Files {
         written.and(self.commit(file.id, &[&file.parts[..], &parts].concat(), replace).await)
     }
 
-    async fn write_patched(&self, file: &FileRecord, patches: &Patches, parts: &mut Vec<Part>) -> Result<(), Error> {
+    pub(super) async fn write_patched(&self, file: &FileRecord, patches: &Patches, parts: &mut Vec<Part>) -> Result<(), Error> {
         let mut start = 0;
         for &part in &file.parts {
             let end = start + u64::from(part.1);

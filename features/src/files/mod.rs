@@ -15,6 +15,7 @@ mod health;
 mod hold;
 mod links;
 mod location;
+mod location_backfill;
 mod messages;
 mod name;
 mod permits;
@@ -43,16 +44,13 @@ use schema::{ErrorCode, FileId};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
-#[doc(hidden)]
 pub use check::absent_files;
 pub use check::{Defects, StorageCheck, check_storage, confirm_defect, defect, lasting_parts};
-#[doc(hidden)]
 pub use claims::require_unshared;
 pub use folder::ignore::IgnoreRules;
 pub use folder::path;
 pub use health::is_known_storage;
 pub use links::{Content, Variant};
-#[doc(hidden)]
 pub use plaintext::{EncryptionReport, encrypt_files, require_own_plaintext};
 pub use upload::{Destination, NewUpload, is_archive};
 
@@ -92,6 +90,7 @@ struct Inner {
     vips: Option<Vips>,
     location_locks: [Arc<Mutex<()>>; location::LOCKS],
     expiry_jobs: jobs::Queue,
+    location_jobs: jobs::Queue,
     photo_jobs: jobs::Queue,
     video_jobs: jobs::Queue,
 }
@@ -112,6 +111,7 @@ impl Files {
             uploads: permits::UploadPermits::default(),
             images: FairSemaphore::new("images", settings.images_parallel),
             expiry_jobs: jobs::Queue::new(host.clone(), "file_expiry"),
+            location_jobs: jobs::Queue::new(host.clone(), "locations"),
             photo_jobs: jobs::Queue::new(host.clone(), "photos"),
             video_jobs: jobs::Queue::new(host.clone(), "videos"),
             host: host.clone(),
@@ -122,6 +122,7 @@ impl Files {
             tasks.spawn(files.clone().watch_storage(storage).boxed());
             tasks.spawn(feed::run(host, messages::Tracker::new(files.clone()), feed::Limits::default()).boxed());
             tasks.spawn(jobs::run(files.0.expiry_jobs.clone(), removal::Expiry(files.clone())).boxed());
+            tasks.spawn(location_backfill::run(files.clone()).boxed());
             for queue in [&files.0.photo_jobs, &files.0.video_jobs] {
                 tasks.spawn(jobs::run(queue.clone(), conversion::Converter::new(files.clone(), queue.clone())).boxed());
             }

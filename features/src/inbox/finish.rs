@@ -93,7 +93,7 @@ mod tests {
     fn edits_pins_and_deletions_change_only_their_target() {
         let custom: Custom = serde_json::from_str(r#"{"offer":"accepted"}"#).unwrap();
         let annotations = [
-            event(5, 1, EventBody::Edit { target: 2, text: "edited".into() }),
+            event(5, 1, EventBody::Edit { target: 2, text: "edited".into(), silent: false }),
             event(6, 1, EventBody::EditCustom { target: 2, custom: custom.clone() }),
             event(7, 1, EventBody::Delete { target: 3, reason: None }),
             event(8, 1, EventBody::Pin { target: 4, on: true }),

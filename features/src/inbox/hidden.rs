@@ -23,7 +23,6 @@ const _: () = assert!(HIDDEN_MAX.is_multiple_of(PRUNE_EVERY));
 /// A room, and the last ordinal at which it is hidden.
 type Entry = (RoomId, u64);
 
-#[doc(hidden)]
 pub struct HiddenRooms {
     host: Host,
 }

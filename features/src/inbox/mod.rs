@@ -11,13 +11,10 @@ use schema::rest::Participant;
 use schema::{RoomId, UserId};
 
 pub use finish::finish;
-#[doc(hidden)]
 pub use hidden::HiddenRooms;
-#[doc(hidden)]
 pub use selection::Selection;
 
 use crate::Host;
-pub use crate::compat::short_forms::room_data;
 use crate::tenants::split_issuer;
 
 const ROWS_PER_CALL: usize = 256;
@@ -30,7 +27,6 @@ pub enum ExternalIds {
 }
 
 /// Who reads a list of users.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub enum Viewer {
     User(UserId),
@@ -50,7 +46,6 @@ pub async fn participants(
 }
 
 /// Like [`participants`]. A user sees only their own external ID, and a limited key only those of its tenant's namespace.
-#[doc(hidden)]
 pub async fn participants_for(
     host: &Host,
     viewer: Viewer,
@@ -82,7 +77,6 @@ pub async fn participants_for(
 }
 
 /// The external ID, custom data and labels of each room, in the same order.
-#[doc(hidden)]
 pub async fn stored_room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<StoredRoomData>, store::Error> {
     let keys = rooms.iter().map(|room| RoomAppData::key_of(*room)).collect();
     let rows = host.labels::<StoredRoomData>(keys).await?;

@@ -10,7 +10,6 @@ use crate::platform::host::RoomSelection;
 use crate::server_api::normalize_labels;
 use crate::{Error, Host};
 
-#[doc(hidden)]
 pub struct Selection {
     host: Host,
     /// A room must have all of them.

@@ -57,7 +57,8 @@ impl ExternalIds {
         let identities = account.map(|(account, _)| account.identities).unwrap_or_default();
         let ids = identities.into_iter().map(|identity| {
             let (user_tenant, issuer) = split_issuer(&identity.issuer);
-            let user_issuer = (issuer != self.default_issuer).then(|| issuer.to_owned());
+            // The default issuer takes over the users who were created without one.
+            let user_issuer = (!issuer.is_empty() && issuer != self.default_issuer).then(|| issuer.to_owned());
             ExternalId { user_external_id: Some(identity.subject), user_issuer, user_tenant }
         });
         let id = ids.max_by_key(|id| id.user_issuer.is_none()).unwrap_or_default();

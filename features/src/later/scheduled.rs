@@ -65,7 +65,6 @@ impl Scheduled {
         Ok(credentials::code_grant(Some(credentials::basis(self.host.records(), user).await?), Issuer::Server))
     }
 
-    #[doc(hidden)]
     pub async fn put_with(&self, grant: Grant, user: UserId, id: ScheduledId, request: ScheduleMessage) -> Result<ScheduledMessage, Error> {
         let ScheduleMessage { room, at, text, reply, attachments, thread, custom } = request;
         let message =

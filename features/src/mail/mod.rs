@@ -76,7 +76,6 @@ impl Mailer {
     }
 
     /// Sets the secret that encrypts queued mail. All nodes must share it. Without it, only this process can send what it queues.
-    #[doc(hidden)]
     pub fn with_secret(self, secret: &[u8; 32]) -> Self {
         Self { keys: Arc::new(Keys::new(secret)), ..self }
     }

@@ -13,6 +13,9 @@ pub(super) enum Tls {
     Implicit,
     Required,
     Opportunistic,
+    /// STARTTLS if it is offered, with any certificate (RFC 7435). Relays often have a self-signed one, and whoever could replace it could
+    /// also hide the offer.
+    Unverified,
     Off,
 }
 
@@ -40,7 +43,8 @@ impl Relay {
             ("smtps", _) => (Tls::Implicit, 465),
             ("smtp", Some("required")) => (Tls::Required, 587),
             ("smtp", Some("opportunistic")) => (Tls::Opportunistic, 587),
-            ("smtp", Some("none") | None) => (Tls::Off, 25),
+            ("smtp", Some("none")) => (Tls::Off, 25),
+            ("smtp", None) => (Tls::Unverified, 25),
             ("smtp", _) => return Err("`tls` must be required, opportunistic or none"),
             _ => return Err(EXPECTED),
         };
@@ -60,9 +64,13 @@ impl Relay {
         })
     }
 
-    /// Whether the URL neither asks for TLS nor permits credentials without it.
+    /// Whether the URL neither asks for verified TLS nor permits credentials without it.
     pub fn would_expose_credentials(&self) -> bool {
-        self.tls == Tls::Off && !self.allows_clear_text
+        !self.verifies_certificate() && !self.allows_clear_text
+    }
+
+    pub(super) fn verifies_certificate(&self) -> bool {
+        !matches!(self.tls, Tls::Unverified | Tls::Off)
     }
 }
 

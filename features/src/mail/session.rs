@@ -121,7 +121,8 @@ impl Transport {
                 (username, token.map_err(|reason| Failure::new(Stage::Token, reason))?, &[Mechanism::Xoauth2][..])
             }
         };
-        if !secret.is_empty() && !connection.is_encrypted() && !self.relay.allows_clear_text {
+        let is_protected = connection.is_encrypted() && self.relay.verifies_certificate();
+        if !secret.is_empty() && !is_protected && !self.relay.allows_clear_text {
             return Err(Failure::new(Stage::StartTls, "the connection has no TLS, so the credentials were not sent"));
         }
         let Err(error) = connection.auth(mechanisms, &Credentials::new(username.clone(), secret.clone())).await else { return Ok(()) };

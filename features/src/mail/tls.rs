@@ -30,7 +30,7 @@ impl Connector {
             .dangerous_accept_invalid_certs(true)
             .dangerous_accept_invalid_hostnames(true)
             .build()?;
-        let verifier = if relay.tls == Tls::Off { installed_roots() } else { with_system_roots(installed_roots()) };
+        let verifier = if relay.verifies_certificate() { with_system_roots(installed_roots()) } else { installed_roots() };
         Ok(Self { unverified, verifier })
     }
 
@@ -44,7 +44,7 @@ impl Connector {
         if upgrades {
             connection.starttls(self.unverified.clone(), &name).await.map_err(at(Stage::StartTls, &[]))?;
         }
-        if connection.is_encrypted() {
+        if connection.is_encrypted() && relay.verifies_certificate() {
             let stage = if upgrades { Stage::StartTls } else { Stage::Connect };
             let chain = connection.certificate_chain().map_err(at(stage, &[]))?;
             self.verify(chain, &relay.host).map_err(|error| Failure::new(stage, error.to_string()))?;

@@ -118,6 +118,11 @@ impl Blocks {
         Ok(self.lists.get(user.0).await?.blocks(other))
     }
 
+    /// Whether `privacy.open_presence` lets the two users watch each other without a shared room.
+    pub async fn share_open_presence(&self, user: UserId, other: UserId) -> Result<bool, Error> {
+        Ok(self.lists.get(user.0).await?.has_open_presence && self.lists.get(other.0).await?.has_open_presence)
+    }
+
     /// Whether `author` must not notify or ring `user` from the room: the user has blocked the author, or not accepted the room.
     pub async fn silences(&self, user: UserId, author: UserId, room: RoomId) -> Result<bool, Error> {
         let lists = self.lists.get(user.0).await?;

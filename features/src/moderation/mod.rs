@@ -23,7 +23,6 @@ mod reports;
 mod requests;
 mod restrictions;
 mod room_limits;
-#[doc(hidden)]
 pub mod room_types;
 pub mod rules;
 mod scope;
@@ -40,7 +39,6 @@ use schema::{ErrorCode, Event, RoomId};
 pub use self::audit_names::AuditNames;
 pub use self::blocks::Blocks;
 use self::enforce::Enforcer;
-#[doc(hidden)]
 pub use self::reports::Reported;
 pub use self::reports::Reports;
 pub use self::requests::waive_request;
@@ -59,7 +57,6 @@ pub struct Moderation {
     pub reports: Reports,
     pub blocks: Blocks,
     pub tenants: Tenants,
-    #[doc(hidden)]
     pub room_types: RoomTypes,
     enforcer: Arc<Enforcer>,
     /// The host serves it for as long as it exists.

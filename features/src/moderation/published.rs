@@ -32,7 +32,6 @@ impl Moderation {
     /// Checks a change of a profile against the server and the user's tenant. Other workspaces have no say, because anybody can create one.
     ///
     /// Without `is_accountable`, it ignores sanctions and imposes none.
-    #[doc(hidden)]
     pub async fn check_profile(&self, user: UserId, texts: &[String], is_accountable: bool) -> Result<(), RequestError> {
         let enforcer = &self.enforcer;
         let check = || {

@@ -27,7 +27,6 @@ const CONTEXT_EVENTS: u64 = 20;
 const CONTEXT_MESSAGES: usize = 3;
 
 /// What a report is about. With `seq` 0 it is the room's name or a request to join it, or the author's profile if `room` is [`SERVER`].
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct Reported {
     pub scope: RoomId,
@@ -76,7 +75,6 @@ impl Reports {
     }
 
     /// Adds to the existing report, and reopens it if it was resolved.
-    #[doc(hidden)]
     pub async fn file(&self, reported: Reported, reporter: Option<&Reporter>, rules: &[RuleId]) -> Result<ReportId, Error> {
         boxed(async move {
             let Reported { scope, room, seq, author, context_to, text } = reported;
@@ -231,7 +229,7 @@ fn open_reports(scope: RoomId) -> Quota {
 fn context_message(event: &Event, changes: &[&Event]) -> Option<ContextMessage> {
     let EventBody::Message(message) = &event.body else { return None };
     let edits = changes.iter().filter_map(|change| match &change.body {
-        EventBody::Edit { target, text } if *target == event.seq => Some((change.seq, text)),
+        EventBody::Edit { target, text, .. } if *target == event.seq => Some((change.seq, text)),
         _ => None,
     });
     let (text, original) = match edits.max() {

@@ -105,7 +105,8 @@ impl RestrictionSource for Enforcer {
     }
 
     fn hides_online_count(&self, room: RoomId) -> Option<bool> {
-        if !self.settings.cache.peek_or_load(SERVER.0)?.message_requests {
+        // Without message requests only a block hides a member, and only in the direct room.
+        if !room.is_direct() && !self.settings.cache.peek_or_load(SERVER.0)?.message_requests {
             return Some(false);
         }
         self.blocks.hidden.peek_or_load(room.0).map(|is_hidden| *is_hidden)

@@ -46,6 +46,8 @@ impl Settings {
         let change = |settings: &mut ServerSettings| {
             settings.message_requests = update.message_requests.unwrap_or(settings.message_requests);
             settings.signup = update.signup.or(settings.signup);
+            // The policy is now an administrator's choice, and no longer a copy of the configuration.
+            settings.signup_locked &= update.signup.is_none();
             settings.require_two_factor = update.require_two_factor.unwrap_or(settings.require_two_factor);
             settings.require_recent_sign_in = update.require_recent_sign_in.unwrap_or(settings.require_recent_sign_in);
         };

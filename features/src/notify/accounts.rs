@@ -52,6 +52,7 @@ impl Notifier {
             change(account)?;
             let devices = &account.record.devices;
             account.extra.data_only.retain(|id| devices.iter().any(|device| device.id == *id));
+            account.extra.issuers.retain(|issuer| devices.iter().any(|device| device.id == issuer.device));
             Ok::<_, Error>((before, account.clone()))
         };
         let (before, account) = rows::modify(&self.host, empty_account(user), apply).await?;

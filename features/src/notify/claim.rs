@@ -19,7 +19,6 @@ use crate::platform::rows;
 pub(crate) type StoredAuthor = Extended<ImportedAuthor, ClaimDelivery>;
 
 /// The state of an author's invitation. With neither field set, it was sent.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClaimDelivery {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -118,8 +118,8 @@ fn check_visible(subject: &Subject, situation: &Situation) -> Result<(), Reason>
     refuse(situation.user == subject.author, Reason::OwnMessage)?;
     refuse(!situation.has_access, Reason::NoAccess)?;
     refuse(subject.text.is_none(), Reason::Deleted)?;
-    // The reasons are a released enum, which cannot gain one for silent messages.
-    refuse(subject.imported || subject.silent, Reason::Imported)?;
+    refuse(subject.imported, Reason::Imported)?;
+    refuse(subject.silent, Reason::Silent)?;
     refuse(situation.blocks_author, Reason::Blocked)
 }
 

@@ -4,9 +4,10 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use schema::record::{Login, NotifyAccount, PushDevice, StoredNotifyAccount};
+use schema::level::Capability;
+use schema::record::{Login, NotifyAccount, PushDevice, PushIssuer, StoredNotifyAccount};
 use schema::rest::{FullCreatePushSubscription, FullPushSubscriptionInfo, NotifyCapabilities, PushDelivery, PushProvider, PushStatus};
-use schema::{ErrorCode, LoginId, RoomId, UserId};
+use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, RoomId, UserId};
 use sha2::{Digest, Sha256};
 use store::RecordsExt;
 use url::Url;
@@ -38,21 +39,23 @@ impl Notifier {
         })
     }
 
-    #[doc(hidden)]
     pub async fn list_subscriptions(&self, user: UserId) -> Result<Vec<FullPushSubscriptionInfo>, Error> {
         Ok(self.live_subscriptions(user).await?.into_iter().map(Subscription::into_info).collect())
     }
 
-    #[doc(hidden)]
+    /// `key` is the API key that issued the caller's token. The login's own issuer may already be another key.
     pub async fn add_subscription(
         &self,
         user: UserId,
         login: LoginId,
+        key: Option<IntegrationId>,
         request: FullCreatePushSubscription,
     ) -> Result<FullPushSubscriptionInfo, Error> {
         let stored = self.host.records().fetch::<Login>(Login::key_of(user, login)).await?;
         let (login, _) = stored.ok_or_else(|| Error::new(ErrorCode::Forbidden, "only a signed-in device can receive pushes"))?;
         let data_only = request.data_only.unwrap_or(false);
+        // Tokens that name no device share one login, whichever of the user's phones holds them.
+        let is_login_shared = login.device == DeviceId::default();
         let device = parse_device(request, login)?;
         if data_only && device.provider != PushProvider::Fcm {
             return Err(invalid("`data_only` applies only to the provider `fcm`"));
@@ -63,15 +66,21 @@ impl Notifier {
         if device.provider == PushProvider::Web {
             self.config.outbound.check(&device.address).await?;
         }
-        let subscription = Subscription { user, device, data_only };
-        let account = self.store_subscription(&subscription).await?;
+        let subscription = Subscription { user, device, data_only, is_key_revoked: false };
+        let key = key.filter(|_| self.host.supports(Capability::SafeDefaults));
+        let account = self.store_subscription(&subscription, key, is_login_shared).await?;
         self.confirm_device(user, &subscription.device).await?;
         self.index_account(&account, None).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(subscription.into_info())
     }
 
-    async fn store_subscription(&self, subscription: &Subscription) -> Result<NotifyAccount, Error> {
+    async fn store_subscription(
+        &self,
+        subscription: &Subscription,
+        key: Option<IntegrationId>,
+        is_login_shared: bool,
+    ) -> Result<NotifyAccount, Error> {
         let user = subscription.user;
         let device = &subscription.device;
         let (_, ended) = self.partition_devices(user).await?;
@@ -80,12 +89,15 @@ impl Notifier {
             return Err(error);
         }
         let stored = self.update_stored(user, |StoredNotifyAccount { record: account, extra }| {
-            let is_replaced = |old: &PushDevice| old.id == device.id || (old.login, old.provider) == (device.login, device.provider);
+            let is_same_device = |old: &PushDevice| !is_login_shared && (old.login, old.provider) == (device.login, device.provider);
+            let is_replaced = |old: &PushDevice| old.id == device.id || is_same_device(old);
             account.devices.retain(|old| !is_replaced(old) && !ended.contains(old));
             account.devices.insert(0, device.clone());
             account.devices.truncate(DEVICES_MAX);
             extra.data_only.remove(&device.id);
             extra.data_only.extend(subscription.data_only.then(|| device.id.clone()));
+            extra.issuers.retain(|issuer| issuer.device != device.id);
+            extra.issuers.extend(key.map(|key| PushIssuer { device: device.id.clone(), key }));
             Ok(())
         });
         let stored = stored.await;
@@ -127,7 +139,7 @@ impl Notifier {
         // Ended subscriptions are deleted, so none ends by a clock that may be wrong.
         let now = self.host.try_checked_ms().unwrap_or(0);
         let (live, ended): (Vec<_>, Vec<_>) = devices.into_iter().partition(|device| is_live(device, &logins, now));
-        Ok((live.into_iter().map(|device| Subscription::new(user, device, &extra)).collect(), ended))
+        Ok((live.into_iter().map(|device| Subscription::new(user, device, &extra, &self.config.api_keys)).collect(), ended))
     }
 
     async fn test_device(&self, subscription: Subscription) -> Result<PushDelivery, Error> {

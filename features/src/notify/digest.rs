@@ -96,6 +96,8 @@ impl Notifier {
                 missed.push(subject);
             }
         }
+        // A mention from around an upgrade can have two rows.
+        missed.dedup_by_key(|subject| (subject.room, subject.seq));
         Ok(missed)
     }
 

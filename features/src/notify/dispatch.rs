@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schema::UserId;
+use schema::level::Capability;
 use schema::record::{InboxRow, NOTIFY_WEEK_MS, OutcomeRow};
 use schema::rest::{ActivityKind, NotifyReason};
 use store::records::decode;
@@ -48,6 +49,8 @@ struct Effects {
     held: Vec<UserId>,
     digests: Vec<UserId>,
     signals: Vec<UserId>,
+    /// Whether a room's events can share a time, so that an inbox row needs its event's seq.
+    has_equal_times: bool,
 }
 
 impl Effects {
@@ -100,8 +103,9 @@ impl Effects {
         let Some(kind) = keyword.or(addressed) else { return };
         let user = situation.user;
         let at = subject.at;
-        self.inbox
-            .push(Write::put(&InboxRow { user, at, kind, room: subject.room, seq: subject.seq, actor: subject.author, emoji: None }, at));
+        let event = self.has_equal_times.then_some(subject.seq);
+        let row = InboxRow { user, at, kind, room: subject.room, seq: subject.seq, actor: subject.author, emoji: None, event };
+        self.inbox.push(Write::put(&row, at));
         if addressed == Some(ActivityKind::Mention) && account.email.is_some() && account.preferences.email_digest {
             self.digests.push(user);
         }
@@ -114,7 +118,8 @@ impl Effects {
 impl Notifier {
     pub(super) async fn dispatch(self: &Arc<Self>, subject: &Subject, users: &[UserId], cause: Cause) -> anyhow::Result<Dispatched> {
         let week = subject.at / NOTIFY_WEEK_MS;
-        if users.is_empty() || week < expiry::oldest_week(now_ms()) {
+        // A silent message needs no outcome, because `explain` derives it.
+        if users.is_empty() || subject.silent || week < expiry::oldest_week(now_ms()) {
             return Ok(Dispatched::default());
         }
         // Checked before the outcomes are read, because a push leaves this set once it is stored.
@@ -142,7 +147,7 @@ impl Notifier {
             }
         }
         self.load_reads(subject, &mut recipients, &stored, cause).await?;
-        let mut effects = Effects::default();
+        let mut effects = Effects { has_equal_times: self.host.supports(Capability::SafeDefaults), ..Effects::default() };
         for (recipient, stored) in recipients.iter().zip(&stored) {
             effects.add(subject, recipient, stored, cause, now_ms());
         }

@@ -54,7 +54,6 @@ impl Notifier {
         self.send_mail(self.mail(user.id, Purpose::Verification, pending.expires_at, &pending.address, &letter)?).await
     }
 
-    #[doc(hidden)]
     pub fn account_of_code(code: &str) -> Result<UserId, Error> {
         user_of(code)
     }
@@ -123,7 +122,6 @@ impl Notifier {
         Ok(self.account(user).await?.email.filter(|email| suffix_of(&email.unsubscribe_code) != NO_RECOVERY).map(|email| email.address))
     }
 
-    #[doc(hidden)]
     pub async fn queue_password_reset(&self, user: &User, address: &str, reset: &PasswordResetCode) -> Result<(), Error> {
         self.queue_mail(self.mail(user.id, Purpose::Reset, reset.expires_at, address, &self.reset_letter(user, &reset.code))?).await
     }
@@ -134,7 +132,6 @@ impl Notifier {
     }
 
     /// Retries while the link is usable. `workspace` is the id and name of the link's workspace, or `None` for a sign-up invitation.
-    #[doc(hidden)]
     pub async fn mail_invitation(&self, by: &User, address: &str, workspace: Option<(RoomId, String)>, code: &str) -> Result<(), Error> {
         let id = hash(code).first_chunk().copied().map(InviteId::from_bytes).ok_or_else(unknown_code)?;
         let (workspace, name) = workspace.unzip();
@@ -151,7 +148,6 @@ impl Notifier {
     }
 
     /// For a letter without a link. It is dropped if e-mail is not configured.
-    #[doc(hidden)]
     pub async fn queue_notice(&self, user: UserId, address: &str, letter: &Letter) -> Result<(), Error> {
         if self.config.mailer.is_none() {
             return Ok(());

@@ -20,6 +20,8 @@ impl Notifier {
         let recipient = self.recipients(&subject, &[user]).await?.pop().ok_or(ErrorCode::Internal)?;
         let is_too_old = subject.at < self.ready().await?.1.max(expiry::oldest_week(now_ms()) * NOTIFY_WEEK_MS);
         let (outcome, reason) = match stored.reason {
+            // Release 0.6.0 stored `Imported` for a user whom an edit of a silent message named.
+            _ if subject.silent => self.infer(&subject, &recipient, is_processed).await?,
             Some(Reason::Active) if stored.sent_for.is_none() => self.explain_active(&subject, &recipient).await?,
             Some(reason) => summarize(&stored, reason),
             None if is_too_old => (Outcome::Skipped, Reason::Expired),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::try_join_all;
+use schema::level::Capability;
 use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifyAccount, Record};
 use schema::rest::{ActivityItem, ActivityKind, ActivityPage};
 use schema::{Event, EventBody, RoomId, UserId};
@@ -39,7 +40,7 @@ pub fn is_in_use(account: &NotifyAccount) -> bool {
 
 impl Notifier {
     pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<ActivityPage, Error> {
-        let before = URL_SAFE_NO_PAD.decode(&query.cursor).ok().filter(|sort| matches!(sort.len(), 0 | 24));
+        let before = URL_SAFE_NO_PAD.decode(&query.cursor).ok().filter(|sort| matches!(sort.len(), 0 | 24 | 32));
         let before = before.ok_or_else(|| invalid("invalid `cursor`; use the one from the previous page"))?;
         let account = match self.raise_read(user, 1).await {
             Ok(account) => account,
@@ -54,6 +55,7 @@ impl Notifier {
         let mut items = Vec::new();
         let mut found = 0;
         let cursor = rows.get(ROWS_MAX - 1).map(cursor_after);
+        rows.dedup_by(|older, newer| is_rewritten_as(older, newer));
         rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind));
         for chunk in rows.chunks(CONCURRENT_ROWS) {
             let loads: Vec<_> = chunk.iter().map(|row| self.item(row, &account)).collect();
@@ -110,7 +112,8 @@ impl Notifier {
         }
         let applies = match (&self.reaction(row).await?, row.kind) {
             (Some(emoji), _) => {
-                self.host.last_reaction_unchecked(row.room, row.seq, row.actor, emoji).await?.is_some_and(|event| event.at == row.at)
+                let last = self.host.last_reaction_unchecked(row.room, row.seq, row.actor, emoji).await?;
+                last.is_some_and(|event| row.event.map_or(event.at == row.at, |seq| event.seq == seq))
             }
             (None, ActivityKind::Mention) => {
                 let mentions_all = subject.mentions_channel || subject.mentions_here;
@@ -141,6 +144,7 @@ impl Notifier {
     }
 
     pub(super) async fn record_reactions(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let has_equal_times = self.host.supports(Capability::SafeDefaults);
         let mut writes = Vec::new();
         let mut authors = Vec::new();
         // An audience reacts to the same few messages, so each is read once.
@@ -160,7 +164,9 @@ impl Notifier {
             let week = event.at / NOTIFY_WEEK_MS;
             let emoji = if schema::emoji::is_text(emoji) { format!("{BY_SEQ}{}", event.seq) } else { emoji.clone() };
             self.index_for_expiry(week, &[user]).await?;
-            let row = InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor: event.user, emoji: Some(emoji) };
+            let actor = event.user;
+            let event = has_equal_times.then_some(event.seq);
+            let row = InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor, emoji: Some(emoji), event };
             writes.push(Write::put(&row, at));
             authors.push(user);
         }
@@ -178,4 +184,9 @@ impl Notifier {
 
 fn cursor_after(row: &InboxRow) -> String {
     URL_SAFE_NO_PAD.encode(row.key().sort)
+}
+
+/// An event that was processed both before and after `Capability::SafeDefaults` has a row under each form of the key.
+fn is_rewritten_as(older: &InboxRow, newer: &InboxRow) -> bool {
+    older.event.is_none() && *older == InboxRow { event: None, ..newer.clone() }
 }

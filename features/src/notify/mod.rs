@@ -58,9 +58,9 @@ use crate::moderation::Blocks;
 use crate::outbound::Outbound;
 use crate::platform::cache::{self, Expiring};
 use crate::push::{Gateway, Mobile, WebPush};
+use crate::server_api::ApiKeys;
 use crate::{Error, Host, feed, jobs, now_ms};
 
-#[doc(hidden)]
 pub use claim::ClaimDelivery;
 pub(crate) use claim::StoredAuthor;
 pub use inbox::InboxQuery;
@@ -80,6 +80,7 @@ pub struct Config {
     /// The server's external URL, without a trailing slash.
     pub public_url: String,
     pub digest_interval_ms: u64,
+    pub api_keys: ApiKeys,
 }
 
 pub struct Notifier {

@@ -18,6 +18,7 @@ use super::plan::{HOLD_MS, Stored};
 use super::profiles::Profile;
 use super::subscription::Subscription;
 use crate::platform::batches::in_batches;
+use crate::server_api::ApiKeys;
 use crate::{Error, now_ms};
 
 /// A new message of this age is taken to be unread by a user who is not active, which saves a read.
@@ -35,11 +36,11 @@ pub struct Recipient {
 }
 
 impl Recipient {
-    fn new(situation: Situation, (profile, attention): (Arc<Profile>, AttentionState), is_cached: bool) -> Self {
+    fn new(situation: Situation, (profile, attention): (Arc<Profile>, AttentionState), is_cached: bool, keys: &ApiKeys) -> Self {
         let now = now_ms();
         let live = profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now));
         let subscriptions: Vec<Subscription> =
-            live.map(|device| Subscription::new(situation.user, device.clone(), &profile.extra)).collect();
+            live.map(|device| Subscription::new(situation.user, device.clone(), &profile.extra, keys)).collect();
         let has_device = !subscriptions.is_empty();
         let situation = Situation { has_device, is_active: has_device && attention.is_active(now), ..situation };
         Self { profile, subscriptions, situation, attention, is_cached }
@@ -170,7 +171,7 @@ impl Notifier {
         let blocks_author = self.blocks.silences(user, subject.author, subject.room).await?;
         let situation = Situation { user, has_access, blocks_author, ..Situation::default() };
         match self.cached_profile(user).filter(|_| may_hold) {
-            Some(cached) => Ok(Recipient::new(situation, cached, true)),
+            Some(cached) => Ok(Recipient::new(situation, cached, true, &self.config.api_keys)),
             None => self.read_recipient(situation).await,
         }
     }
@@ -182,7 +183,7 @@ impl Notifier {
     }
 
     async fn read_recipient(&self, situation: Situation) -> Result<Recipient, Error> {
-        let mut recipient = Recipient::new(situation, self.profile(situation.user).await?, false);
+        let mut recipient = Recipient::new(situation, self.profile(situation.user).await?, false, &self.config.api_keys);
         if recipient.situation.has_device {
             let chosen = self.host.records().fetch::<ChosenStatus>(ChosenStatus::key_of(situation.user)).await?;
             recipient.situation.is_busy = chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy);

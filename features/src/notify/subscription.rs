@@ -5,21 +5,28 @@ use schema::record::{NotifyAccountExtra, PushDevice};
 use schema::rest::{FullPushSubscriptionInfo, PushSubscriptionInfo};
 
 use crate::push::{Failure, Gateway, Payload};
+use crate::server_api::ApiKeys;
 
 #[derive(Clone)]
 pub struct Subscription {
     pub user: UserId,
     pub device: PushDevice,
     pub data_only: bool,
+    /// The device subscribed with a token from an API key that is now revoked. The key may have leaked, or only have been replaced, so
+    /// the device keeps its pushes, but without names or text.
+    pub is_key_revoked: bool,
 }
 
 impl Subscription {
-    pub fn new(user: UserId, device: PushDevice, extra: &NotifyAccountExtra) -> Self {
-        Self { user, data_only: extra.data_only.contains(&device.id), device }
+    pub fn new(user: UserId, device: PushDevice, extra: &NotifyAccountExtra, keys: &ApiKeys) -> Self {
+        let is_key_revoked = extra.issuers.iter().any(|issuer| issuer.device == device.id && !keys.is_known_active(issuer.key));
+        Self { user, data_only: extra.data_only.contains(&device.id), is_key_revoked, device }
     }
 
     pub async fn send(&self, gateway: &Gateway, payload: &Payload) -> Result<(), Failure> {
-        gateway.send(&self.device, &payload.addressed_to(self.user, self.data_only)).await
+        let payload = payload.addressed_to(self.user, self.data_only);
+        let payload = if self.is_key_revoked { payload.without_preview() } else { payload };
+        gateway.send(&self.device, &payload).await
     }
 
     pub fn into_info(self) -> FullPushSubscriptionInfo {

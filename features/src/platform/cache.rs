@@ -28,7 +28,7 @@ const REVALIDATIONS_AT_ONCE: usize = 8;
 const REVALIDATION_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(30));
 /// Spares most uses a write to memory that all threads share.
 const USED_AT_RESOLUTION_MS: u64 = 1_000;
-/// Precedes the user's ID in a notice. Release 0.5.0 does not know it, and evicts all entries.
+/// Precedes the user's ID in a notice.
 const ERASED_PREFIX: &str = "erased:";
 
 pub trait Source: Send + Sync + 'static {
@@ -38,7 +38,6 @@ pub trait Source: Send + Sync + 'static {
     const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(64 << 20) };
     const RELOAD_AFTER_MS: u64;
     /// A revalidation reloads the entries that were used within this time, and drops the others.
-    #[doc(hidden)]
     const IN_USE_MS: u64 = Self::RELOAD_AFTER_MS;
     /// Whether an old entry is used while it is reloaded. Otherwise it counts as missing.
     const SERVES_OLD: bool = true;
@@ -51,7 +50,6 @@ pub trait Source: Send + Sync + 'static {
     }
 
     /// Whether the value holds data of this user, although its key is not the user's. An erasure then evicts it.
-    #[doc(hidden)]
     fn has_data_of(_value: &Self::Value, _user: UserId) -> bool {
         false
     }

@@ -30,7 +30,6 @@ pub async fn basis(records: &dyn Records, user: UserId) -> Result<Basis, Error> 
 }
 
 /// What is suspended. After a reset that failed halfway, the account's own epoch is the lower one, and must be able to confirm.
-#[doc(hidden)]
 pub async fn recovery(records: &dyn Records, user: UserId) -> Result<AccountRecovery, Error> {
     boxed(async move {
         let row = records.fetch::<AccountRecovery>(AccountRecovery::key_of(user)).await?.map(|(row, _)| row).unwrap_or_default();

@@ -33,7 +33,7 @@ pub fn message_of(event: &Event, edit: Option<&str>) -> Option<CurrentMessage> {
 /// The latest text of each message that `events` edit.
 pub fn edits<'a>(events: impl IntoIterator<Item = &'a Event>) -> HashMap<u64, &'a str> {
     let edits = events.into_iter().filter_map(|event| match &event.body {
-        EventBody::Edit { target, text } => Some((*target, text.as_str())),
+        EventBody::Edit { target, text, .. } => Some((*target, text.as_str())),
         EventBody::EncryptedEdit { target, .. } => Some((*target, schema::ciphertext::PLACEHOLDER)),
         _ => None,
     });

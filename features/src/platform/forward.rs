@@ -39,8 +39,13 @@ impl Reference {
 
     fn of(event: &Event) -> Option<Self> {
         let EventBody::Message(message) = &event.body else { return None };
+        Self::of_post(message, event.user, event.room, event.cmid)
+    }
+
+    /// The reference of a message that `user` posts to `room` with this cmid, if that makes it a forward.
+    pub fn of_post(message: &Message, user: UserId, room: RoomId, cmid: Cmid) -> Option<Self> {
         let reference = Self::deserialize(message.custom.as_ref()?.field(CUSTOM_KEY)?).ok()?;
-        (event.user != UserId::SYSTEM && event.cmid == reference.cmid(event.user, event.room)).then_some(reference)
+        (user != UserId::SYSTEM && cmid == reference.cmid(user, room)).then_some(reference)
     }
 }
 
@@ -67,6 +72,12 @@ pub async fn resolve(host: &Host, mut forwarder: UserId, mut reference: Referenc
         }
     }
     Ok(None)
+}
+
+/// Like [`resolve`], for a new forward. Errors: `NotFound`.
+pub async fn require(host: &Host, forwarder: UserId, reference: Reference) -> Result<CurrentMessage, Error> {
+    let missing = || Error::new(ErrorCode::NotFound, "the message to forward does not exist, or is in an encrypted room");
+    resolve(host, forwarder, reference).await?.ok_or_else(missing)
 }
 
 /// The forwarder and the original, if the message is a forward. It does not check who may read the forward.

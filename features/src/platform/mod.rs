@@ -19,7 +19,6 @@ pub(crate) mod quota;
 pub(crate) mod retry;
 pub mod rows;
 pub(crate) mod shard;
-#[doc(hidden)]
 pub mod shares;
 pub(crate) mod storage_quota;
 pub mod task;

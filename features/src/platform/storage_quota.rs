@@ -3,7 +3,6 @@
 //! A shard's row lists documents and the first few files. Further files go to pages, of which the shard holds only the totals, so
 //! reading the usage does not read them. An interrupted change of a page is repeated by the file's expiry or removal.
 
-use schema::level::Capability;
 use schema::record::{OwnedFiles, OwnedPage, OwnedShard, Record};
 use schema::{FileId, UserId};
 use store::Range;
@@ -52,9 +51,8 @@ async fn shards(host: &Host, user: UserId) -> Result<Vec<OwnedShard>, store::Err
 
 /// Adds a file whose id is new.
 pub async fn add_file(host: &Host, user: UserId, id: FileId, bytes: u64) -> Result<(), store::Error> {
-    let has_pages = host.supports(Capability::OwnedReceipts);
     let add_if_fits = |shard: &mut OwnedShard| {
-        let fits = !has_pages || shard.files.len() < SHARD_FILES_MAX;
+        let fits = shard.files.len() < SHARD_FILES_MAX;
         shard.files.extend(fits.then_some((id, bytes)));
         Ok::<bool, store::Error>(fits)
     };

@@ -58,7 +58,6 @@ impl Previews {
     }
 
     /// Like `get`. A fetch waits for its tenant's turn.
-    #[doc(hidden)]
     pub async fn get_for_tenant(&self, tenant: Tenant, user: UserId, url: &str) -> Result<LinkPreviewResult, Error> {
         let none = |reason: &str| LinkPreviewResult { preview: None, reason: Some(reason.to_owned()) };
         let Some(outbound) = &self.0.outbound else { return Ok(none("link previews are turned off")) };

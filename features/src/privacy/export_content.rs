@@ -110,7 +110,7 @@ impl Content<'_> {
             found.damaged_rooms.extend(read.is_damaged.then_some(span.room));
             for event in read.events {
                 match &event.body {
-                    EventBody::Edit { target, text } => found.edits.entry((span.room, *target)).or_default().push(text.clone()),
+                    EventBody::Edit { target, text, .. } => found.edits.entry((span.room, *target)).or_default().push(text.clone()),
                     EventBody::EditCustom { target, custom } => {
                         found.custom_edits.entry((span.room, *target)).or_default().push(json!(custom))
                     }

@@ -17,7 +17,6 @@ use serde::{Deserialize, Serialize};
 use super::Erasures;
 use crate::Host;
 
-const TOPIC: &str = "privacy.erased";
 /// Reconciling lists every erasure, so revalidations within this time share one.
 const REVALIDATE_AFTER: Duration = Duration::from_secs(60);
 /// For the erasures of offline commands, and to retry a failure.
@@ -37,10 +36,27 @@ pub struct Ledger {
 }
 
 impl Ledger {
+    pub const FILE_NAME: &str = "erasures.jsonl";
+    /// Every node gets a notice with the entry when an erasure starts.
+    pub const TOPIC: &str = "privacy.erased";
+
     /// Fails if the file is missing or is not a ledger.
     pub async fn read(&self) -> anyhow::Result<Vec<LedgerEntry>> {
-        let read = async { parse(&tokio::fs::read_to_string(&self.path).await?) };
+        let read = async { Self::parse(&tokio::fs::read_to_string(&self.path).await?) };
         read.await.with_context(|| format!("cannot read the erasure ledger {}", self.path.display()))
+    }
+
+    /// Skips blank lines, and lines that a crash cut short: such an erasure had not started, and its job writes the entry again.
+    pub fn parse(text: &str) -> anyhow::Result<Vec<LedgerEntry>> {
+        let mut entries = Vec::new();
+        for (line, number) in text.lines().zip(1_u64..) {
+            match serde_json::from_str(line.trim_matches(['\u{feff}', '\0'])) {
+                Ok(entry) => entries.push(entry),
+                Err(error) if error.is_eof() => {}
+                Err(_) => bail!("line {number} is not a ledger entry; each line must be a JSON object with `user` and `at`"),
+            }
+        }
+        Ok(entries)
     }
 
     /// Durably appends the entries that are new. Creates the file if it is missing.
@@ -52,7 +68,7 @@ impl Ledger {
 
     pub(super) async fn record(&self, host: &Host, entry: LedgerEntry) -> anyhow::Result<()> {
         self.add(vec![entry]).await?;
-        host.broadcast(TOPIC, serde_json::to_string(&entry)?);
+        host.broadcast(Self::TOPIC, serde_json::to_string(&entry)?);
         Ok(())
     }
 
@@ -73,7 +89,7 @@ impl Ledger {
 
     /// Keeps the file complete until the future is dropped.
     pub async fn follow(self, erasures: Erasures) {
-        let mut notices = erasures.host.subscribe(TOPIC);
+        let mut notices = erasures.host.subscribe(Self::TOPIC);
         let mut ticks = tokio::time::interval(RECONCILE_EVERY);
         let mut revalidations = erasures.host.revalidations();
         let mut is_revalidating = false;
@@ -106,7 +122,7 @@ fn append(path: &Path, entries: &[LedgerEntry]) -> anyhow::Result<()> {
     file.lock()?;
     let mut text = String::new();
     file.read_to_string(&mut text)?;
-    let mut listed: HashSet<UserId> = parse(&text)?.iter().map(|entry| entry.user).collect();
+    let mut listed: HashSet<UserId> = Ledger::parse(&text)?.iter().map(|entry| entry.user).collect();
     let lines = entries.iter().filter(|entry| listed.insert(entry.user)).map(serde_json::to_string).collect::<Result<Vec<_>, _>>()?;
     if lines.is_empty() {
         return Ok(());
@@ -115,19 +131,6 @@ fn append(path: &Path, entries: &[LedgerEntry]) -> anyhow::Result<()> {
     file.write_all(format!("{separator}{}\n", lines.join("\n")).as_bytes())?;
     file.sync_all()?;
     Ok(File::open(std::path::absolute(path)?.parent().context("the path has no directory")?)?.sync_all()?)
-}
-
-/// Skips blank lines, and lines that a crash cut short: such an erasure had not started, and its job writes the entry again.
-fn parse(text: &str) -> anyhow::Result<Vec<LedgerEntry>> {
-    let mut entries = Vec::new();
-    for (line, number) in text.lines().zip(1_u64..) {
-        match serde_json::from_str(line.trim_matches(['\u{feff}', '\0'])) {
-            Ok(entry) => entries.push(entry),
-            Err(error) if error.is_eof() => {}
-            Err(_) => bail!("line {number} is not a ledger entry; each line must be a JSON object with `user` and `at`"),
-        }
-    }
-    Ok(entries)
 }
 
 #[cfg(test)]
@@ -143,13 +146,13 @@ mod tests {
         for length in 0..=whole.len() {
             std::fs::write(file.path(), &whole[..length]).unwrap();
             append(file.path(), &entries).unwrap();
-            assert_eq!(parse(&std::fs::read_to_string(file.path()).unwrap()).unwrap(), entries);
+            assert_eq!(Ledger::parse(&std::fs::read_to_string(file.path()).unwrap()).unwrap(), entries);
         }
     }
 
     #[test]
     fn other_json_with_a_user_field_erases_nobody() {
         let event = format!("\r\n{{\"user\":\"{}\",\"at\":1,\"seq\":2}}", UserId::from_bytes([1; 16]));
-        assert!(parse(&event).unwrap_err().to_string().starts_with("line 2 "));
+        assert!(Ledger::parse(&event).unwrap_err().to_string().starts_with("line 2 "));
     }
 }

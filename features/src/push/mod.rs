@@ -44,7 +44,6 @@ pub struct Mobile {
 
 impl Mobile {
     /// Fails if the last push to one of the services did. Web Push has many services, which users choose.
-    #[doc(hidden)]
     pub fn check(&self) -> Result<(), String> {
         let failure_of = |(name, provider)| Some(format!("{name} failed the last push: {}", self.fault_of(provider)?.check().err()?));
         let failures: Vec<String> = [("FCM", PushProvider::Fcm), ("APNs", PushProvider::Apns)].into_iter().filter_map(failure_of).collect();

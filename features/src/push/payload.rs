@@ -70,6 +70,10 @@ impl Payload {
         }
     }
 
+    pub(crate) fn without_preview(self) -> Self {
+        Self { title: None, body: None, ..self }
+    }
+
     pub(crate) fn addressed_to(&self, user: UserId, data_only: bool) -> Self {
         Self { user: Some(user), data_only, ..self.clone() }
     }

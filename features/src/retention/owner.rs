@@ -39,10 +39,7 @@ impl RoomService for Owner {
 
 impl Retention {
     pub(super) async fn tell_owner(&self, room: RoomId, changed: Changed) -> anyhow::Result<()> {
-        match self.host.rpc::<Owner>(UserId::SYSTEM, room, &changed).await {
-            Err(error) if error.code.is_temporary() => anyhow::bail!("the owner of room {room} has not confirmed a change: {error}"),
-            // Release 0.5.0 refuses the unknown service. Its caches expire without it.
-            _ => Ok(()),
-        }
+        let result = self.host.rpc::<Owner>(UserId::SYSTEM, room, &changed).await;
+        result.map_err(|error| anyhow::anyhow!("the owner of room {room} has not confirmed a change: {error}"))
     }
 }

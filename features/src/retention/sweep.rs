@@ -77,8 +77,6 @@ impl Retention {
         }
         // An outdated table would send the notice to a former owner. A node that takes over after the barrier reads the new policy.
         self.host.read_barrier(room).await?;
-        // An owner of release 0.5.0 knows only the notice.
-        self.announce_policy(room);
         self.tell_owner(room, Changed::Policy).await?;
         self.sweep(room).await?;
         Ok(self.schedule(self.host.steady_ms() + RECHECK_MS, Task::Sweep(room)).await?)

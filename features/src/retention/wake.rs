@@ -28,7 +28,7 @@ pub(super) const POLICY_CHANGES: &str = "retention.policy";
 const POLICY_LIFETIME: Duration = Duration::from_secs(24 * 3_600);
 const POLICY_BOUNDS: Bounds = Bounds::up_to(128 << 20);
 /// A change of policy is followed by a second sweep, which finds the messages that were judged by the cached policy. The delay starts when
-/// the owner has confirmed the change. It must exceed the 120 s for which release 0.5.0 caches a policy, plus clock skew.
+/// the owner has confirmed the change. It must exceed the clock skew between nodes.
 pub(super) const RECHECK_MS: u64 = 300_000;
 
 #[derive(Clone, Copy)]

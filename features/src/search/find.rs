@@ -32,7 +32,6 @@ pub struct Request<Q = Query> {
 }
 
 /// One of a query's [interpretations](Expression::interpretations), with the authors and rooms that its filters select.
-#[doc(hidden)]
 pub struct Selection {
     pub query: Expression,
     /// Empty: any author.
@@ -62,7 +61,6 @@ impl Search {
     }
 
     /// The messages that match any of the selections, newest first.
-    #[doc(hidden)]
     pub async fn find_newest_of(
         &self,
         user: UserId,

@@ -71,7 +71,7 @@ impl Consumer for Indexer {
                     changes.extend(dropped.into_iter().map(|seq| Change::Delete { room: room.0, seq }));
                     continue;
                 }
-                EventBody::Edit { target, text } => {
+                EventBody::Edit { target, text, .. } => {
                     if self.imported.lock().edit(room, *target, text) && event.is_imported_edit() {
                         continue;
                     }

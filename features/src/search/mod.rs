@@ -23,9 +23,7 @@ use store::memory::{Holder, Kind, register};
 use tokio::sync::Notify;
 
 use self::failure::WriteFailures;
-#[doc(hidden)]
 pub use self::failure::check_opensearch;
-#[doc(hidden)]
 pub use self::find::Selection;
 pub use self::find::{Found, Request};
 use self::progress::Progress;

@@ -43,7 +43,6 @@ impl Search {
     }
 
     /// Like [`Self::find_newest_of`], with the best matches first. The last selection's words define the tiers.
-    #[doc(hidden)]
     pub async fn find_relevant_of(
         &self,
         user: UserId,

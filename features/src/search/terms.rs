@@ -42,7 +42,7 @@ impl Search {
             for event in events.iter().rev() {
                 match &event.body {
                     EventBody::Message(message) => record_matches(event.seq, &message.text, terms, &mut matches),
-                    EventBody::Edit { target, text } => record_matches(*target, text, terms, &mut matches),
+                    EventBody::Edit { target, text, .. } => record_matches(*target, text, terms, &mut matches),
                     _ => {}
                 }
             }

@@ -51,7 +51,6 @@ impl AppData {
     }
 
     /// Errors: `bad_request` for invalid labels.
-    #[doc(hidden)]
     pub async fn set_labels(&self, room: RoomId, labels: Vec<String>) -> Result<(), Error> {
         let labels = normalize_labels(labels)?;
         self.update_room(room, |data| data.extra.labels.clone_from(&labels)).await
@@ -84,7 +83,6 @@ impl AppData {
         self.update_room(room, change).await
     }
 
-    #[doc(hidden)]
     pub async fn external_id(&self, room: RoomId) -> Result<Option<String>, Error> {
         if room.0.get_version() != Some(EXTERNAL_VERSION) {
             return Ok(None);

@@ -63,7 +63,6 @@ pub fn check_size(items: usize) -> Result<(), Error> {
 }
 
 /// The time after which a batch that starts now attempts nothing further.
-#[doc(hidden)]
 pub fn deadline() -> Instant {
     Instant::now() + TIME_LIMIT
 }
@@ -73,13 +72,11 @@ pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
 }
 
 /// Whether an item that got this error is missing from its room. After `id_conflict`, another with its key is in its place.
-#[doc(hidden)]
 pub fn leaves_gap(code: ErrorCode) -> bool {
     code != ErrorCode::IdConflict
 }
 
 /// With `ordered`, a room stops at the first command that it refuses.
-#[doc(hidden)]
 pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: Instant) -> BatchResults {
     let mut results = vec![BatchResult { seq: None, error: None }; items.len()];
     let mut rooms: HashMap<RoomId, Vec<Pending>> = HashMap::new();
@@ -168,7 +165,6 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
     head
 }
 
-#[doc(hidden)]
 pub fn result_of(outcome: Result<u64, Error>) -> BatchResult {
     match outcome {
         Ok(seq) => BatchResult { seq: Some(seq), error: None },
@@ -179,5 +175,5 @@ pub fn result_of(outcome: Result<u64, Error>) -> BatchResult {
 fn describe(RequestError { code, message, reason, .. }: RequestError) -> BatchError {
     let detail =
         if code == ErrorCode::OutOfOrder { "an earlier item for this room did not complete; send both again".to_owned() } else { message };
-    BatchError { code, reason: reason.filter(|reason| reason.is_in_batch_results()), detail, temporary: code.is_temporary() }
+    BatchError { code, reason, detail, temporary: code.is_temporary() }
 }

@@ -6,7 +6,6 @@ use schema::record::{ApiKeyRecord, Record, TenancyKind};
 use schema::rest::{ApiKey, ApiScope, CreateApiKey, CreatedApiKey, NewApiKey};
 use schema::{ErrorCode, IntegrationId, RoomId};
 use store::{Expect, RecordsExt};
-use tokio::sync::watch;
 
 use crate::integrations::{Registry, Snapshot, secret, validate};
 use crate::platform::rows;
@@ -115,9 +114,31 @@ impl ApiKeys {
         Ok(self.find(id).await?.is_some_and(|key| key.revoked_at.is_none()))
     }
 
-    /// Changes when this node learns of a revocation, among other things.
-    pub(crate) fn watch(&self) -> watch::Receiver<Arc<Snapshot>> {
-        self.registry.watch()
+    /// Like `is_active`, without a read. It is briefly false for a key that another node has just created.
+    pub(crate) fn is_known_active(&self, id: IntegrationId) -> bool {
+        self.registry.current().keys.get(&id).is_some_and(|key| key.revoked_at.is_none())
+    }
+
+    /// Calls `on_revoked` for every key that is already revoked, and then whenever this node learns of another. It never returns while
+    /// the node runs.
+    pub async fn watch_revocations(self, on_revoked: impl Fn(IntegrationId) + Send) {
+        let mut changes = self.registry.watch();
+        let mut previous = Arc::<Snapshot>::default();
+        loop {
+            let current = changes.borrow_and_update().clone();
+            // A node that was cut off may find that a revoked key has already been deleted.
+            let deleted = previous.keys.keys().filter(|id| !current.keys.contains_key(id));
+            let revoked = current.keys.values().filter(|key| key.revoked_at.is_some()).map(|key| &key.id);
+            for id in deleted.chain(revoked) {
+                if previous.keys.get(id).is_none_or(|key| key.revoked_at.is_none()) {
+                    on_revoked(*id);
+                }
+            }
+            previous = current;
+            if changes.changed().await.is_err() {
+                return;
+            }
+        }
     }
 
     async fn find(&self, id: IntegrationId) -> Result<Option<Arc<ApiKeyRecord>>, Error> {

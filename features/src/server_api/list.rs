@@ -44,7 +44,6 @@ impl ServerRooms {
         Ok(ServerRoomList { rooms: rooms.into_iter().map(|full| full.room).collect(), cursor })
     }
 
-    #[doc(hidden)]
     pub async fn list_full(
         &self,
         tenants: &Tenants,

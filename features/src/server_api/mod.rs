@@ -8,7 +8,6 @@ mod labels;
 mod list;
 mod rooms;
 
-pub use crate::compat::short_forms::room_id;
 pub use app_data::AppData;
 pub use keys::{ApiKeys, KEY_PREFIX};
 pub(crate) use labels::normalize_labels;

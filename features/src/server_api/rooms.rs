@@ -38,7 +38,6 @@ impl ServerRooms {
         Ok(self.describe(room).await?.room)
     }
 
-    #[doc(hidden)]
     pub async fn describe(&self, room: RoomId) -> Result<FullServerRoom, Error> {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         if self.host.is_deleted(room).await? {
@@ -67,7 +66,6 @@ impl ServerRooms {
         Ok(self.ensure_full(tenant, request.into()).await?.room)
     }
 
-    #[doc(hidden)]
     pub async fn ensure_full(&self, tenant: Option<RoomId>, request: NewServerRoom) -> Result<FullServerRoom, Error> {
         let (room, tenant) = match (request.kind, &request.external_id) {
             (Some(RoomKind::Direct), _) => direct::identify(&self.host, tenant, &request).await?,
@@ -114,7 +112,6 @@ impl ServerRooms {
     }
 
     /// Like `update`, and sets the room's type. A refused request changes neither.
-    #[doc(hidden)]
     pub async fn change(&self, room: RoomId, request: ChangeServerRoom, types: &RoomTypes) -> Result<FullServerRoom, Error> {
         let ChangeServerRoom { name, topic, public, archived, room_type } = request;
         let room_type = room_type.map(|name| (!name.is_empty()).then_some(name));
@@ -155,7 +152,6 @@ impl ServerRooms {
         Ok(self.host.room_access(room).await?)
     }
 
-    #[doc(hidden)]
     pub async fn access_settings(&self, room: RoomId) -> Result<RoomAccessSettings, Error> {
         self.get(room).await?;
         let (access, settings) = self.host.access_settings(room).await?;
@@ -163,7 +159,6 @@ impl ServerRooms {
     }
 
     /// Adds no event if the room already has these settings, so a backend can call it at every start.
-    #[doc(hidden)]
     pub async fn set_access_settings(&self, room: RoomId, wanted: RoomAccessSettings) -> Result<(), Error> {
         self.host.read_barrier(room).await?;
         self.get(room).await?;

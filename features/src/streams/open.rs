@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::authz::Action;
-use schema::refusal::Reason;
 use schema::rest::{MessageStream, OpenStream, StreamOutcome, StreamStatus};
 use schema::{ErrorCode, JobId, RoomId, UserId};
 use store::ephemeral::Budget;
@@ -129,12 +128,8 @@ impl Streams {
         }
     }
 
+    /// Asks for `Signal`, because slow mode refuses a post for a while after each of the bot's other messages.
     async fn is_refused(&self, user: UserId, room: RoomId) -> bool {
-        match self.host.decide(user, room, Action::Post).await {
-            Ok(()) => false,
-            Err(error) if error.reason == Some(Reason::NotPermitted) => true,
-            // Slow mode refuses a post for a while after each of the bot's other messages.
-            Err(_) => self.host.authorize(user, room, Action::Signal).await.is_err_and(|code| !code.is_temporary()),
-        }
+        self.host.authorize(user, room, Action::Signal).await.is_err_and(|code| !code.is_temporary())
     }
 }

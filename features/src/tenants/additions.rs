@@ -6,7 +6,7 @@ use schema::record::{InviteLink, TenancyKind, User};
 use schema::refusal::{Reason, RequestError};
 use schema::{ErrorCode, InviteId, RoomId, RoomKind, UserId};
 
-use super::{Permission, Tenants, assign};
+use super::{Contacts, Permission, Tenants, assign};
 use crate::Error;
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
@@ -52,7 +52,9 @@ impl Tenants {
             Some(_) => workspace.or(tenants.first().copied()),
         };
         if tenants.iter().any(|other| Some(*other) != tenant) || !self.are_contacts(&entry, users).await? {
-            return Ok(Some(Reason::NotAContact.into()));
+            // One text for every cause, so that it does not reveal who belongs to a tenant.
+            let advice = "they are not among your contacts; ask an administrator, or the application that manages your account";
+            return Ok(Some(RequestError::forbidden(Reason::NotAContact, format!("{}: {advice}", Reason::NotAContact.message()))));
         }
         if let Some(tenant) = tenant.filter(|_| creates.is_some()) {
             match assign(&self.host, TenancyKind::Room, room.0, tenant).await {
@@ -64,20 +66,38 @@ impl Tenants {
     }
 
     async fn are_contacts(&self, entry: &Entry<'_>, users: Vec<UserId>) -> Result<bool, Error> {
-        if users.is_empty() || !self.is_confined(entry.sender).await? {
-            return Ok(true);
-        }
-        let mut strangers = Vec::new();
-        for user in self.outside(&self.workspaces_of(entry.sender).await?, users).await? {
-            if !self.serves(entry.sender, user).await? && !self.serves(user, entry.sender).await? {
-                strangers.push(user);
-            }
-        }
+        let strangers = self.strangers(entry.sender, users).await?;
         if strangers.is_empty() || rows::get::<User>(&self.host, User::key_of(entry.sender)).await?.is_some_and(|user| user.admin) {
             return Ok(true);
         }
         // A stranger who uses an invitation link is added on behalf of its creator.
         let links = rows::list::<InviteLink>(&self.host, InviteLink::key_of(entry.room, InviteId::default())).await?;
         Ok(strangers.iter().all(|user| links.iter().any(|link| link.created_by == entry.sender && link.used_by.contains(user))))
+    }
+
+    /// Those of `users` who are no contacts of `sender`.
+    async fn strangers(&self, sender: UserId, users: Vec<UserId>) -> Result<Vec<UserId>, Error> {
+        let mut strangers = Vec::new();
+        if users.is_empty() {
+            return Ok(strangers);
+        }
+        let is_confined = self.is_confined(sender).await?;
+        let users = if is_confined {
+            users
+        } else if self.policy.contacts == Contacts::Auto && !self.unlisted(&[sender]).await?.is_empty() {
+            self.unlisted(&users).await?
+        } else {
+            return Ok(strangers);
+        };
+        for user in self.outside(&self.workspaces_of(sender).await?, users).await? {
+            if !self.serves(sender, user).await? && !self.serves(user, sender).await? {
+                strangers.push(user);
+            }
+        }
+        if !is_confined {
+            let visible = self.visible(sender, &strangers).await?;
+            strangers.retain(|user| !visible.contains(user));
+        }
+        Ok(strangers)
     }
 }

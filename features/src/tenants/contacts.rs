@@ -1,4 +1,4 @@
-//! Decides whom a confined user may contact, and whose profile they may see.
+//! Decides whom a confined user may contact, and whose profile a user may see.
 
 use std::collections::HashSet;
 
@@ -21,14 +21,22 @@ impl Tenants {
         Ok(self.policy.contacts == Contacts::Workspace || self.of_user(user).await?.is_some())
     }
 
+    /// Whether the user must not learn that a stranger's id exists.
+    pub async fn sees_only_contacts(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.is_confined(user).await? || self.is_customer(user).await?)
+    }
+
     /// Those of `users` whose profile, picture and keys `viewer` may read.
     ///
     /// Besides contacts, a confined user sees the authors in their rooms: current and former members, and viewers who wrote there.
-    /// A customer sees only those, whatever the policy.
+    /// A customer sees only those, whatever the policy. For any other viewer, the same rule applies to unlisted accounts alone.
     pub async fn visible(&self, viewer: UserId, users: &[UserId]) -> Result<HashSet<UserId>, Error> {
         let mut visible: HashSet<UserId> = users.iter().copied().collect();
-        let others: Vec<UserId> = visible.iter().copied().filter(|user| ![viewer, UserId::ASSISTANT].contains(user)).collect();
-        if others.is_empty() || !(self.is_confined(viewer).await? || self.is_customer(viewer).await?) {
+        let mut others: Vec<UserId> = visible.iter().copied().filter(|user| ![viewer, UserId::ASSISTANT].contains(user)).collect();
+        if !others.is_empty() && !self.sees_only_contacts(viewer).await? {
+            others = self.unlisted(&others).await?;
+        }
+        if others.is_empty() {
             return Ok(visible);
         }
         let workspaces = self.host.without_hidden(viewer, self.workspaces_of(viewer).await?).await?;
@@ -46,8 +54,13 @@ impl Tenants {
     /// Those of `mentioned` whose names may be shown in the room. An author can write any id, also a customer's or another tenant's.
     pub(crate) async fn nameable(&self, room: RoomId, mentioned: Vec<UserId>) -> Result<Vec<UserId>, store::Error> {
         let mut nameable = Vec::with_capacity(mentioned.len());
+        let unlisted = self.unlisted(&mentioned).await?;
         for user in mentioned {
             let is_known = match self.cached(TenancyKind::User, user.0).await? {
+                None if unlisted.contains(&user) => match self.workspace_of(room).await? {
+                    Some(workspace) => self.host.role(workspace, user).await?.is_some() && !self.is_customer_of(workspace, user).await?,
+                    None => false,
+                },
                 None => true,
                 Some(tenant) => self.workspace_of(room).await? == Some(tenant) && !self.is_customer_of(tenant, user).await?,
             };

@@ -12,12 +12,13 @@ mod names;
 mod outside;
 mod policy;
 mod state;
+mod unlisted;
 
 use std::sync::Arc;
 
 pub(crate) use additions::Entry;
 pub use names::{issuer_in, room_id_in, split_issuer};
-pub use policy::{Contacts, Permission, Policy};
+pub use policy::{Contacts, Directory, Permission, Policy};
 use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
 use schema::{ErrorCode, IntegrationId, RoomId, RoomKind, UserId};
 pub(crate) use state::{is_suspended, state_of, suspension_error};
@@ -45,7 +46,6 @@ impl Tenants {
     }
 
     /// Sets whether users outside tenants see each other's presence without sharing a room.
-    #[doc(hidden)]
     pub fn with_open_presence(self, has_open_presence: bool) -> Self {
         Self { has_open_presence, ..self }
     }
@@ -67,7 +67,6 @@ impl Tenants {
     }
 
     /// Like `of_room`, without waiting. A room that is not cached yet has no tenant, and is loaded in the background.
-    #[doc(hidden)]
     pub fn peek_room(&self, room: RoomId) -> Option<RoomId> {
         let cached = self.host.tenancies.workspaces.get(&room);
         if cached.is_none()
@@ -118,7 +117,6 @@ impl Tenants {
     }
 
     /// Whether the room has this external id in its own tenant.
-    #[doc(hidden)]
     pub async fn is_named(&self, room: RoomId, external_id: &str) -> Result<bool, Error> {
         Ok(room == room_id_in(self.of_room(room).await?, external_id))
     }

@@ -22,7 +22,6 @@ impl Tenants {
     /// Stores `is_member`, if given, and returns whether the user stays outside. `Some(false)` also removes a member.
     ///
     /// `workspace` must be the user's tenant.
-    #[doc(hidden)]
     pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, Error> {
         let Some(is_member) = is_member else { return Ok(self.is_outside(workspace, user).await?) };
         rows::edit(&self.host, entry(workspace, user), move |row: &mut StoredEntry| row.extra.outside = !is_member).await?;
@@ -37,7 +36,6 @@ impl Tenants {
     }
 
     /// Whether the user may find and contact the workspace's outside users. For a tenant's user, only the tenant counts.
-    #[doc(hidden)]
     pub async fn is_staff(&self, workspace: RoomId, user: UserId) -> Result<bool, Error> {
         if self.of_user(user).await?.is_some_and(|own| own != workspace) {
             return Ok(false);
@@ -53,7 +51,6 @@ impl Tenants {
     }
 
     /// The outside users among the tenant's first `limit` users, and whether it may have further users.
-    #[doc(hidden)]
     pub async fn first_outside_users(&self, workspace: RoomId, limit: usize) -> Result<(Vec<UserId>, bool), Error> {
         let range = Range::all(entry(workspace, UserId::default()).key(), limit);
         let entries = self.host.records().list::<StoredEntry>(range).await?;
@@ -62,7 +59,6 @@ impl Tenants {
     }
 
     /// Those of `users` who are outside users of the workspace.
-    #[doc(hidden)]
     pub async fn outside_users_among(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<UserId>, Error> {
         let keys = users.iter().map(|user| entry(workspace, *user).key()).collect();
         let entries = rows::get_all::<StoredEntry>(&self.host, keys).await?;

@@ -15,7 +15,21 @@ use crate::Error;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Contacts {
+    /// Like `All`, but two unlisted accounts must share a room or workspace already. Otherwise a new room would reveal the profile.
     #[default]
+    Auto,
+    All,
+    /// Users who share a workspace.
+    Workspace,
+}
+
+/// Whom a search finds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Directory {
+    /// Like `All`, but an unlisted account finds, and is found by, only those who share a room or workspace with it.
+    #[default]
+    Auto,
     All,
     /// Users who share a workspace.
     Workspace,

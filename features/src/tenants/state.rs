@@ -24,7 +24,6 @@ pub(crate) fn suspension_error() -> Error {
 
 impl Tenants {
     /// Whether the user's tenant is suspended. An API key can suspend a tenant, so that never locks an administrator out.
-    #[doc(hidden)]
     pub async fn locks_out(&self, user: UserId) -> Result<bool, store::Error> {
         let Some(workspace) = self.cached(TenancyKind::User, user.0).await? else { return Ok(false) };
         if !is_suspended(&self.host, workspace).await? {

@@ -43,7 +43,6 @@ impl Transfers {
     }
 
     /// The state of each author's e-mail, in the same order. An author who has claimed the account counts as sent.
-    #[doc(hidden)]
     pub async fn deliveries(&self, users: &[UserId]) -> Result<Vec<ClaimDelivery>, Error> {
         let keys = users.iter().copied().map(ImportedAuthor::key_of).collect();
         let authors = rows::get_all::<StoredAuthor>(&self.context.host, keys).await?;
@@ -51,7 +50,6 @@ impl Transfers {
     }
 
     /// Like [`Self::invite`], without the wait. Each invitation without a `code` is queued.
-    #[doc(hidden)]
     pub async fn queue_invitations(&self, by: UserId, request: &InviteAuthors) -> Result<AuthorInvitations, Error> {
         self.queue_page(by, request, if request.send { PAGE_MAILS } else { PAGE_LINKS }).await
     }

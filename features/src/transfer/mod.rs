@@ -8,7 +8,6 @@ pub mod model;
 pub mod read;
 mod report;
 mod running;
-#[doc(hidden)]
 pub mod skips;
 
 use std::io;
@@ -22,11 +21,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 
 use crate::Error;
-pub use crate::compat::batch_import::BatchWriter;
 use crate::notify::Notifier;
 pub use context::{Accounts, Context};
 pub use import::Input;
-#[doc(hidden)]
 pub use import::batch::ImportedMessage;
 use import::open_targets::OpenTargets;
 pub use report::{Options, Report};
@@ -65,7 +62,6 @@ impl Transfers {
     }
 
     /// The address of the web client, for links between imported messages.
-    #[doc(hidden)]
     pub fn with_public_url(self, url: &str) -> Self {
         Self { public_url: url.trim_end_matches('/').into(), ..self }
     }
@@ -100,7 +96,6 @@ impl Transfers {
 
     /// Appends the messages to their rooms, each room's in order, and returns one result for each. It continues if the future is dropped,
     /// so that what was stored is also marked as read. With `ordered`, a room stops at its first refused message.
-    #[doc(hidden)]
     pub async fn append(&self, messages: Vec<ImportedMessage>, ordered: bool, deadline: Instant) -> Result<Vec<BatchResult>, Error> {
         let context = self.context.clone();
         let open_targets = self.open_targets.clone();

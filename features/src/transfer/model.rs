@@ -76,6 +76,9 @@ pub struct Room {
     pub name: String,
     pub topic: String,
     pub public: bool,
+    /// The source does not say who could read the channel.
+    #[serde(skip)]
+    pub is_visibility_unknown: bool,
     pub archived: bool,
     /// By author key. `None` if the source has no member list; then authors become members.
     pub members: Option<Vec<(String, Role)>>,
@@ -83,7 +86,16 @@ pub struct Room {
 
 impl Room {
     pub fn new(kind: RoomKind, key: impl Into<String>, name: impl Into<String>) -> Self {
-        Self { key: key.into(), kind, name: name.into(), topic: String::new(), public: false, archived: false, members: None }
+        Self {
+            key: key.into(),
+            kind,
+            name: name.into(),
+            topic: String::new(),
+            public: false,
+            is_visibility_unknown: false,
+            archived: false,
+            members: None,
+        }
     }
 }
 

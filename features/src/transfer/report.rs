@@ -22,7 +22,11 @@ pub struct Options {
     pub map: String,
     pub dry_run: bool,
     pub fetch_files: bool,
+    /// Makes all new channels private.
     pub private: bool,
+    /// Makes new channels public if the export does not say whether they were. `private` takes precedence.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub public: bool,
     pub skip_bad: bool,
 }
 
@@ -75,7 +79,6 @@ pub struct AuthorReport {
 
 impl Report {
     /// The reasons of `skipped` that mean a lost message, text or file. A summary shows them first.
-    #[doc(hidden)]
     pub fn losses(&self) -> Vec<&String> {
         self.skipped.keys().filter(|reason| is_loss(reason)).collect()
     }

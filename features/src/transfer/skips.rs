@@ -6,6 +6,7 @@ pub const ERASED_AUTHOR: &str = "message of an erased account";
 pub const DELETED_CHANNEL: &str = "message in a deleted channel, or with an erased account";
 pub const MISSING_CONTENT: &str = "content that the export lacks";
 pub const UNLISTED_DAY: &str = "day of a conversation that the export does not list";
+pub const LEGACY_FOLDER: &str = "day in a folder whose name is not UTF-8";
 pub const CANVAS: &str = "canvas or other file beside a channel's messages";
 pub const HIDDEN_FILE: &str = "file hidden by Slack's free plan";
 pub const DELETED_FILE: &str = "file deleted in Slack";
@@ -17,6 +18,17 @@ pub const FIELD: &str = " field `";
 
 /// Whether the key means a lost message, text or file.
 pub fn is_loss(key: &str) -> bool {
-    let losses = [TEXT, ERASED_AUTHOR, DELETED_CHANNEL, MISSING_CONTENT, UNLISTED_DAY, CANVAS, HIDDEN_FILE, DELETED_FILE, UNEXPORTED_FILE];
+    let losses = [
+        TEXT,
+        ERASED_AUTHOR,
+        DELETED_CHANNEL,
+        MISSING_CONTENT,
+        UNLISTED_DAY,
+        LEGACY_FOLDER,
+        CANVAS,
+        HIDDEN_FILE,
+        DELETED_FILE,
+        UNEXPORTED_FILE,
+    ];
     losses.contains(&key) || key.starts_with(FAILED_FILE)
 }

@@ -4,7 +4,6 @@
 
 mod attachments;
 mod floating;
-mod tokens;
 mod waiting;
 
 use std::sync::Arc;
@@ -12,11 +11,10 @@ use std::sync::Arc;
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::authz::Action;
 use schema::record::FileRecord;
-use schema::{ErrorCode, FileId, RoomId, UserId};
+use schema::{ErrorCode, FileId, IntegrationId, RoomId, UserId};
 use store::memory::{Bounds, Cache};
 
 pub use floating::ReactionRelay;
-pub use tokens::TokenHolders;
 pub use waiting::Refusals;
 
 use crate::files::Files;
@@ -46,9 +44,9 @@ struct OpenRoom {
 type Second = u64;
 
 pub struct Viewers {
-    pub tokens: Arc<TokenHolders>,
     pub refusals: Refusals,
     host: Host,
+    keys: ApiKeys,
     tenants: Tenants,
     files: Files,
     rooms: Cache<(RoomId, Second), Option<Arc<OpenRoom>>>,
@@ -59,10 +57,10 @@ pub struct Viewers {
 impl Viewers {
     pub fn start(host: Host, keys: ApiKeys, files: Files) -> Arc<Self> {
         let viewers = Arc::new(Self {
-            tokens: Arc::new(TokenHolders::new(keys)),
             refusals: Refusals::default(),
             tenants: Tenants::new(host.clone()),
             host,
+            keys,
             files,
             rooms: Cache::new(Bounds::SMALL, |_, _| ENTRY_BYTES),
             attachments: Cache::new(Bounds::SMALL, |_, _| ENTRY_BYTES),
@@ -75,6 +73,15 @@ impl Viewers {
     pub async fn admit(&self, viewer: Viewer, room: RoomId) -> Result<(), Error> {
         let open = self.read_open_room(room).await?.ok_or(ErrorCode::NotFound)?;
         self.permit(viewer, room, &open, Action::View).await
+    }
+
+    /// Checks the API key that issued a viewer token. Errors: `Unauthenticated`.
+    pub async fn check_issuer(&self, issuer: Option<IntegrationId>) -> Result<(), Error> {
+        let Some(key) = issuer else { return Ok(()) };
+        if self.keys.is_active(key).await? {
+            return Ok(());
+        }
+        Err(Error::new(ErrorCode::Unauthenticated, "the API key that issued the viewer token was revoked"))
     }
 
     /// The room's viewers on all nodes.

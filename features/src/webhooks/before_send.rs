@@ -16,6 +16,7 @@ use serde_json::json;
 use crate::integrations::endpoint::{self, Endpoint, Failure};
 use crate::integrations::{Registry, secret, validate};
 use crate::outbound::Outbound;
+use crate::platform::forward::{self, Reference};
 use crate::platform::rows;
 use crate::server_api::AppData;
 use crate::{Error, now_ms};
@@ -81,6 +82,38 @@ impl BeforeSend {
             Err(error) => return Verdict::Reject(error.into()),
         }
         let target = if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = act { Some(*target) } else { None };
+        // A client can build a forward itself, so the forwarding route is not the place for this check.
+        if let Some(reference) = Reference::of_post(&message, user, order.room, order.cmid)
+            && let Err(error) = Box::pin(self.review_original(record, user, order, &message, reference)).await
+        {
+            return Verdict::Reject(error);
+        }
+        self.ask(record, user, order, message, target).await
+    }
+
+    /// Asks about a forward as if its text were the original's. A forward holds no copy, so that text cannot be rewritten.
+    async fn review_original(
+        &self,
+        record: &BeforeSendRecord,
+        user: UserId,
+        order: RequestHeader,
+        message: &Message,
+        reference: Reference,
+    ) -> Result<(), Error> {
+        let original = forward::require(&self.registry.host, user, reference).await?;
+        let shown = Message { text: original.text.clone(), ..message.clone() };
+        match self.ask(record, user, order, shown, None).await {
+            Verdict::Reject(error) => Err(error),
+            Verdict::Rewrite(command) if command.text() != Some(original.text.as_str()) => {
+                let detail = format!("{}: the forwarded text is not allowed here", Reason::HookRejected.message());
+                Err(Error::new(ErrorCode::Forbidden, detail))
+            }
+            Verdict::Allow | Verdict::Rewrite(_) => Ok(()),
+        }
+    }
+
+    /// Calls the hook once, and applies the failure policy.
+    async fn ask(&self, record: &BeforeSendRecord, user: UserId, order: RequestHeader, message: Message, target: Option<u64>) -> Verdict {
         let response = self.call(record, user, order, &message, target).await;
         response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
             tracing::warn!(%error, "before-send hook failed");

@@ -27,7 +27,6 @@ const WAITING_MAX: usize = 4_096;
 const QUEUE_MAX: usize = 64;
 const RETRY_MS: u32 = 1_000;
 
-#[doc(hidden)]
 pub struct Gate {
     host: Host,
     hook: BeforeSend,

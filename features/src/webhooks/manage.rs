@@ -22,7 +22,6 @@ fn describe(stored: FullWebhookRecord) -> FullWebhook {
 
 impl Webhooks {
     /// `backlog` is as in [`Self::statuses`].
-    #[doc(hidden)]
     pub async fn list_full(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<FullWebhooks, Error> {
         let status = self.statuses(backlog).await?;
         let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
@@ -30,7 +29,6 @@ impl Webhooks {
         Ok(FullWebhooks { webhooks: stored.into_iter().map(describe).collect(), before_send, status })
     }
 
-    #[doc(hidden)]
     pub async fn create_full(&self, request: FullCreateWebhook) -> Result<FullCreatedWebhook, Error> {
         let FullCreateWebhook { url, events, rooms, batch } = request;
         self.outbound.check(&url).await?;
@@ -45,7 +43,6 @@ impl Webhooks {
         Ok(FullCreatedWebhook { webhook: describe(stored), secret })
     }
 
-    #[doc(hidden)]
     pub async fn update_full(&self, id: IntegrationId, request: FullUpdateWebhook) -> Result<FullWebhook, Error> {
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;

@@ -23,7 +23,6 @@ use schema::record::Restored;
 use tokio::sync::OnceCell;
 
 pub use before_send::{BeforeSend, Verdict};
-#[doc(hidden)]
 pub use gate::Gate;
 pub use notices::{AccountChange, Notices};
 

@@ -7,7 +7,7 @@ use features::integrations::Registry;
 use features::moderation::{Moderation, SERVER};
 use features::server_api::{ApiKeys, AppData, ServerRooms};
 use features::tenants::{self, Tenants, room_id_in};
-use features::viewers::{ReactionRelay, TokenHolders, Viewer, Viewers};
+use features::viewers::{ReactionRelay, Viewer, Viewers};
 use features::{Caller, Error, Host, RoomService};
 use futures_util::{StreamExt, stream};
 use schema::access::{RoomAccess, ViewerPolicy, ViewerSettings};
@@ -16,7 +16,7 @@ use schema::content::Attachment;
 use schema::event::Message;
 use schema::record::TenancyKind;
 use schema::rest::{ApiScope, CreateApiKey, FloatingReactions, PutSanction, RoomAccessSettings, SanctionKind};
-use schema::{ConnectionId, ErrorCode, FileId, RoomId, RoomKind, RoomSettings, UserId};
+use schema::{ErrorCode, FileId, RoomId, RoomKind, RoomSettings, UserId};
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
@@ -205,27 +205,21 @@ fn a_client_cannot_ask_for_the_viewer_count() {
 }
 
 #[test]
-fn revoking_a_key_refuses_its_tokens_and_closes_only_their_open_connections() {
+fn earlier_and_later_revocations_of_keys_are_reported_once() {
     run(async |host, _moderation| {
         let keys = ApiKeys::new(Registry::new(host.clone()));
         let request = || CreateApiKey { name: "backend".into(), scopes: vec![ApiScope::Rooms] };
-        let revoked = keys.create(request()).await.unwrap().key.id;
-        let kept = keys.create(request()).await.unwrap().key.id;
-        let holders = Arc::new(TokenHolders::new(keys.clone()));
-        let connection = |index| ConnectionId { lot: 0, generation: 0, index };
-        for (index, issuer) in [(1, Some(revoked)), (2, Some(revoked)), (3, Some(kept)), (4, None)] {
-            holders.track(connection(index));
-            holders.admit(connection(index), issuer).await.unwrap();
-        }
-        holders.forget(connection(2));
-        let (close, mut closed) = tokio::sync::mpsc::unbounded_channel();
-        let task = tokio::spawn(holders.clone().close_revoked(move |connection| close.send(connection).unwrap()));
+        let earlier = keys.create(request()).await.unwrap().key.id;
+        let later = keys.create(request()).await.unwrap().key.id;
+        keys.create(request()).await.unwrap();
+        keys.revoke(earlier).await.unwrap();
+        let (report, mut reported) = tokio::sync::mpsc::unbounded_channel();
+        let task = tokio::spawn(keys.clone().watch_revocations(move |key| report.send(key).unwrap()));
+        assert_eq!(tokio::time::timeout(DEADLINE, reported.recv()).await.unwrap(), Some(earlier));
 
-        keys.revoke(revoked).await.unwrap();
-        assert_eq!(tokio::time::timeout(DEADLINE, closed.recv()).await.unwrap(), Some(connection(1)));
+        keys.revoke(later).await.unwrap();
+        assert_eq!(tokio::time::timeout(DEADLINE, reported.recv()).await.unwrap(), Some(later));
         task.abort();
-        assert_eq!(closed.recv().await, None);
-        assert_eq!(code(holders.check_issuer(Some(revoked)).await), Err(ErrorCode::Unauthenticated));
-        assert_eq!(code(holders.check_issuer(Some(kept)).await), Ok(()));
+        assert_eq!(reported.recv().await, None);
     });
 }

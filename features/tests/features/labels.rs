@@ -1,6 +1,6 @@
 //! The names and room data of an inbox page cost no read until they change.
 
-use features::inbox::{ExternalIds, participants, room_data};
+use features::inbox::{ExternalIds, participants, stored_room_data};
 use features::server_api::AppData;
 use schema::record::User;
 use serde_json::json;
@@ -21,7 +21,7 @@ fn names_and_room_data_are_read_again_only_after_a_change() {
     node.runtime.block_on(async {
         let labels = async || {
             let users = participants(host, [user(1), user(2)].into(), ExternalIds::All, "").await.unwrap();
-            (users[&user(2)].display.clone(), room_data(host, &[room]).await.unwrap().remove(0).custom)
+            (users[&user(2)].display.clone(), stored_room_data(host, &[room]).await.unwrap().remove(0).record.custom)
         };
         assert_eq!(labels().await, ("User".into(), None));
         counting.take();

@@ -13,6 +13,7 @@ mod inbox_filters;
 mod inboxes;
 mod jobs;
 mod labels;
+mod location_backfill;
 mod mail;
 mod moderation;
 mod notify;

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use features::integrations::Registry;
 use features::mail::Mailer;
 use features::moderation::Blocks;
 use features::notify::{Config, Notifier};
 use features::outbound::{Outbound, Policy};
+use features::server_api::ApiKeys;
 use features::{jobs, now_ms};
 use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyExpiryRow, OutcomeRow};
 use schema::rest::{ActivityKind, NotifyReason};
@@ -29,6 +31,7 @@ pub fn start_with_mailer(node: &Process, mailer: Option<Mailer>, tasks: &mut Joi
         mailer,
         public_url: String::new(),
         digest_interval_ms: 1,
+        api_keys: ApiKeys::new(Registry::new(node.host.clone())),
     };
     Notifier::start(node.host.clone(), Blocks::new(node.host.clone()), config, tasks)
 }
@@ -40,7 +43,7 @@ fn rows(week: u64, index: fn(u64, UserId) -> Write) -> Vec<Write> {
         let user = UserId::from_bytes(((number << 16) + number % 2 * 1_016 + 7).to_be_bytes());
         [
             index(week, user),
-            Write::put(&InboxRow { user, at, kind: ActivityKind::Mention, room, seq: 2, actor: user, emoji: None }, at),
+            Write::put(&InboxRow { user, at, kind: ActivityKind::Mention, room, seq: 2, actor: user, emoji: None, event: None }, at),
             Write::put(&OutcomeRow { user, week, room, seq: 2, reason: NotifyReason::NoDevice, delivery: None }, at),
         ]
     };

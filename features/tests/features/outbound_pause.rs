@@ -8,7 +8,7 @@ use features::mail::Letter;
 use features::moderation::Blocks;
 use features::notify::{Config, Notifier};
 use features::push::{Failure, Gateway, Payload, PayloadKind, WebPush};
-use features::server_api::AppData;
+use features::server_api::{ApiKeys, AppData};
 use features::webhooks::{BeforeSend, Verdict};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::record::{PushDevice, User};
@@ -36,6 +36,7 @@ fn mail_waits_for_the_end_of_the_pause() {
         mailer: Some(mailer.clone()),
         public_url: String::new(),
         digest_interval_ms: 1,
+        api_keys: ApiKeys::new(Registry::new(node.host.clone())),
     };
     let mut tasks = JoinSet::new();
     let user =
@@ -45,7 +46,8 @@ fn mail_waits_for_the_end_of_the_pause() {
         let notifier = Notifier::start(node.host.clone(), Blocks::new(node.host.clone()), config, &mut tasks);
         node.host.records().store(&user, Expect::Any).await.unwrap();
         notifier.queue_notice(user.id, "queued@canary.test", &letter).await.unwrap();
-        notifier.send_verification(&user, "requested@canary.test").await.unwrap();
+        let basis = features::platform::credentials::basis(node.host.records(), user.id).await.unwrap();
+        notifier.send_verification_on(basis, schema::record::Ceiling::Full, &user, "requested@canary.test").await.unwrap();
         mailer.send("control@canary.test", &letter).await.unwrap();
     });
     assert_eq!(Vec::from_iter(recipients.try_iter()), ["RCPT TO:<control@canary.test>"]);

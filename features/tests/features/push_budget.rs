@@ -98,6 +98,7 @@ impl World {
             rotation: 0,
             revoked,
             previous: None,
+            from_provider: None,
         };
         self.node().runtime.block_on(self.node().host.records().store(&login, Expect::Any)).unwrap();
         login.id
@@ -110,7 +111,7 @@ impl World {
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
         let request = serde_json::from_value(json!({ "endpoint": format!("{}?{user}", service.url), "keys": keys })).unwrap();
         let login = self.store_login(user, false);
-        self.node().runtime.block_on(self.notifiers[0].subscribe(user, login, request)).unwrap().id
+        self.node().runtime.block_on(self.notifiers[0].add_subscription(user, login, None, request)).unwrap().info.id
     }
 
     /// Reads past the counter.

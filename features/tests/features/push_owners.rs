@@ -36,6 +36,7 @@ fn login_of(user: UserId) -> Login {
         rotation: 0,
         revoked: false,
         previous: None,
+        from_provider: None,
     }
 }
 
@@ -78,11 +79,11 @@ impl World {
         let point: &[u8] = key.as_ref();
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
         let request = serde_json::from_value(json!({ "endpoint": address, "keys": keys })).unwrap();
-        self.notifiers[node].subscribe(user, login.id, request).await.map(|info| info.id).map_err(|error| error.code)
+        self.notifiers[node].add_subscription(user, login.id, None, request).await.map(|added| added.info.id).map_err(|error| error.code)
     }
 
     fn subscribers(&self) -> Vec<UserId> {
-        (1..=8).map(user).filter(|user| !self.run(self.notifiers[0].subscriptions(*user)).unwrap().is_empty()).collect()
+        (1..=8).map(user).filter(|user| !self.run(self.notifiers[0].list_subscriptions(*user)).unwrap().is_empty()).collect()
     }
 
     fn claimants(&self) -> Vec<UserId> {
@@ -99,6 +100,15 @@ fn subscribing_takes_the_address_from_its_owner_on_any_node() {
         assert_eq!(world.subscribers(), [user(number)]);
         assert_eq!(world.claimants(), [user(number)]);
     }
+}
+
+#[test]
+fn phones_that_share_a_login_keep_their_own_subscriptions() {
+    let world = World::start();
+    for address in [ADDRESS, "http://127.0.0.1:9/tablet", ADDRESS] {
+        world.run(world.subscribe_to(address, 0, user(1)));
+    }
+    assert_eq!(world.run(world.notifiers[0].list_subscriptions(user(1))).unwrap().len(), 2);
 }
 
 #[test]

@@ -128,7 +128,7 @@ fn import(node: &Process, author: UserId, room: RoomId) -> u64 {
 }
 
 fn is_kept(node: &Process, room: RoomId, seq: u64) -> bool {
-    !node.runtime.block_on(node.host.messages_at(room, &[seq])).unwrap().0.is_empty()
+    !node.runtime.block_on(node.host.messages_at_unchecked(room, &[seq])).unwrap().0.is_empty()
 }
 
 #[test]

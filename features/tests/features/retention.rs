@@ -75,7 +75,7 @@ impl Room {
     }
     fn history(&self) -> Vec<Arc<Event>> {
         let head = self.run(self.host().room(self.id)).unwrap().unwrap().head;
-        self.run(self.host().events(self.id, 1, head)).unwrap()
+        self.run(self.host().events_unchecked(self.id, 1, head)).unwrap()
     }
     fn has_row(&self, key: Key) -> bool {
         self.run(self.host().records().get(key)).unwrap().is_some()
@@ -135,11 +135,11 @@ fn requests_stay_exactly_once_across_a_floor_and_a_failover() {
     room.run(room.host().records().put_many(late)).unwrap();
     let history = room.history();
     assert!(!format!("{history:?}").contains("secret"));
-    assert_eq!(room.run(room.host().messages_at(room.id, &[2, 3])).unwrap().0, []);
+    assert_eq!(room.run(room.host().messages_at_unchecked(room.id, &[2, 3])).unwrap().0, []);
     assert_eq!(history[0], original[0]);
     assert_eq!(history[import.seq as usize - 1].cmid, imported);
     assert!(history.iter().zip(&original).all(|(now, before)| (now.seq, now.ordinal) == (before.seq, before.ordinal)));
-    assert!(history.windows(2).all(|pair| pair[0].at < pair[1].at));
+    assert!(history.windows(2).all(|pair| pair[0].at <= pair[1].at));
     assert_eq!(deleted(&history), Vec::from_iter(2..=104));
 }
 
@@ -182,7 +182,7 @@ fn a_quiet_room_that_an_earlier_release_expired_gets_a_floor_below_its_first_mes
     room.cluster.nodes[0].runtime.spawn(Retention::new(room.host().clone()).work());
     until("the floor rises", || room.run(room.host().floor(room.id)).unwrap().through > 0);
     assert_eq!(room.run(room.host().floor(room.id)).unwrap().through, kept - 1);
-    assert_eq!(room.run(room.host().messages_at(room.id, &[2, kept])).unwrap().0.len(), 1);
+    assert_eq!(room.run(room.host().messages_at_unchecked(room.id, &[2, kept])).unwrap().0.len(), 1);
 }
 
 #[test]

@@ -89,7 +89,7 @@ impl World {
     }
 
     fn until_expired(&self, seq: u64) {
-        let messages = || self.node().runtime.block_on(self.node().host.messages_at(self.room, &[seq])).unwrap().0;
+        let messages = || self.node().runtime.block_on(self.node().host.messages_at_unchecked(self.room, &[seq])).unwrap().0;
         until("the message has expired", || messages().is_empty());
     }
 }
@@ -116,7 +116,7 @@ fn a_stored_sweep_covers_later_messages_at_no_cost() {
     world.store_timer(3_600, 0);
     world.start_feed();
     let seq = world.post();
-    let sent_at = world.node().runtime.block_on(world.node().host.events(world.room, seq, seq)).unwrap()[0].at;
+    let sent_at = world.node().runtime.block_on(world.node().host.events_unchecked(world.room, seq, seq)).unwrap()[0].at;
     world.counting.take();
     (0..10).for_each(|_| _ = world.post());
     let counts = world.counting.take();
@@ -185,7 +185,7 @@ fn the_next_message_replaces_a_lost_sweep_with_one_for_the_oldest_message() {
     let row = RetentionRow { room: world.room, timers, due: 1, ..RetentionRow::default() };
     world.start_feed();
     let oldest = world.post();
-    let sent_at = world.node().runtime.block_on(world.node().host.events(world.room, oldest, oldest)).unwrap()[0].at;
+    let sent_at = world.node().runtime.block_on(world.node().host.events_unchecked(world.room, oldest, oldest)).unwrap()[0].at;
     world.node().runtime.block_on(world.counting.inner.store(&row, Expect::Absent)).unwrap();
     world.node().node.send_notice(Audience::Nodes, "retention.policy".to_owned(), world.room.to_string());
     until("the clock has advanced", || now_ms() > sent_at + 5);

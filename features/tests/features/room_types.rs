@@ -126,7 +126,7 @@ fn a_type_that_allows_nothing_limits_viewers_but_not_the_steps_of_an_erasure() {
         let (owner, member, viewer) = (user(host).await, user(host).await, user(host).await);
         let room = create(host, owner, RoomKind::Group, &[member]).await.unwrap();
         let access: RoomAccess = serde_json::from_value(json!({ "viewers": "signed_in", "post": true, "react": true })).unwrap();
-        rooms(host).set_access(room, access).await.unwrap();
+        rooms(host).set_access_settings(room, schema::rest::RoomAccessSettings::new(access, Default::default())).await.unwrap();
         let target = submit(host, member, room, post()).await.unwrap();
         let react = |on| RoomCommand::React { target, emoji: "👍".into(), on };
         submit(host, member, room, react(true)).await.unwrap();

@@ -47,7 +47,7 @@ fn retry_after_the_post(meanwhile: impl Fn(&Cluster, RoomId)) {
     let request = ScheduleMessage { room, at, text: "once".into(), reply: None, attachments: Vec::new(), thread: None, custom: None };
     let posts = |node: &Process| {
         let head = node.runtime.block_on(node.host.room(room)).unwrap().unwrap().head;
-        let events = node.runtime.block_on(node.host.events(room, 1, head)).unwrap();
+        let events = node.runtime.block_on(node.host.events_unchecked(room, 1, head)).unwrap();
         events.iter().filter(|event| event.user == author && event.body.is_message()).count()
     };
 

@@ -44,7 +44,7 @@ async fn channel(host: &Host, owner: UserId, workspace: RoomId) -> RoomId {
 /// Runs the cascade for the room's latest event.
 async fn cascade(host: &Host, room: RoomId) {
     let head = host.room(room).await.unwrap().unwrap().head;
-    Cascade::new(host.clone()).handle(room, &host.events(room, head, head).await.unwrap()).await.unwrap();
+    Cascade::new(host.clone()).handle(room, &host.events_unchecked(room, head, head).await.unwrap()).await.unwrap();
 }
 
 #[test]
@@ -98,8 +98,12 @@ fn only_the_author_and_the_system_user_edit_a_message() {
         submit(host, author, room, RoomCommand::Leave).await.unwrap();
         submit(host, UserId::SYSTEM, room, RoomCommand::Edit { target, text: "Sold".into() }).await.unwrap();
         submit(host, UserId::SYSTEM, room, edit("accepted")).await.unwrap();
-        let marks: Vec<EventBody> = host.messages_at(room, &[target]).await.unwrap().1.into_iter().map(|mark| mark.body).collect();
-        assert_eq!(marks, [EventBody::Edit { target, text: "Sold".into() }, EventBody::EditCustom { target, custom: offer("accepted") }]);
+        let marks: Vec<EventBody> =
+            host.messages_at_unchecked(room, &[target]).await.unwrap().1.into_iter().map(|mark| mark.body).collect();
+        assert_eq!(
+            marks,
+            [EventBody::Edit { target, text: "Sold".into(), silent: false }, EventBody::EditCustom { target, custom: offer("accepted") }]
+        );
         let not_a_message = RoomCommand::EditCustom { target: 1, custom: offer("open") };
         assert_eq!(submit(host, UserId::SYSTEM, room, not_a_message).await.unwrap_err().0.code, ErrorCode::NotFound);
     });

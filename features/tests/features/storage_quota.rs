@@ -5,7 +5,6 @@ use std::sync::Arc;
 use features::files::{Destination, Files, NewUpload, Settings, Storage};
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, stream};
-use schema::level::Capability;
 use schema::record::{FileRecord, OwnedFiles, OwnedPage};
 use schema::{ErrorCode, RoomKind};
 use store::{Range, RecordsExt, SimStore};
@@ -19,11 +18,10 @@ const FILE_BYTES: u64 = 5;
 const QUOTA: u64 = FILES as u64 * FILE_BYTES;
 
 /// Fills the quota and empties it again. Returns the number of files that the shards and the pages listed in between.
-fn fill_quota(capability: Capability) -> (usize, usize) {
+fn fill_quota() -> (usize, usize) {
     let store = Arc::new(SimStore::default());
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let node = &cluster.nodes[0];
-    node.ring.set_feature_level(capability.level());
     let folder = tempfile::tempdir().unwrap();
     let settings = Settings {
         storage: Some(Storage::local(&folder.path().join("files"), 0).unwrap()),
@@ -66,12 +64,7 @@ fn fill_quota(capability: Capability) -> (usize, usize) {
 
 #[test]
 fn an_upload_reads_a_bounded_number_of_its_owners_files() {
-    let (in_shards, in_pages) = fill_quota(Capability::OwnedReceipts);
+    let (in_shards, in_pages) = fill_quota();
     assert!(in_shards <= 256, "{in_shards}");
     assert_eq!(in_shards + in_pages, FILES);
-}
-
-#[test]
-fn files_stay_in_their_shards_while_an_older_release_may_read_them() {
-    assert_eq!(fill_quota(Capability::ReleaseCheck), (FILES, 0));
 }

@@ -73,7 +73,8 @@ impl Scene {
 
     fn stored(&self) -> Vec<String> {
         let Process { host, runtime, .. } = &self.cluster.nodes[0];
-        let events = runtime.block_on(async { host.events(self.room, 1, host.room(self.room).await?.unwrap().head).await }).unwrap();
+        let events =
+            runtime.block_on(async { host.events_unchecked(self.room, 1, host.room(self.room).await?.unwrap().head).await }).unwrap();
         events
             .iter()
             .filter_map(|event| if let EventBody::Message(message) = &event.body { Some(message.text.clone()) } else { None })

@@ -173,7 +173,7 @@ fn bulk_deletion_removes_a_banned_viewers_messages_and_reactions() {
 
         let request = BulkDelete { seqs: Vec::new(), user: Some(viewer), since: None, before: None, reason: None };
         assert_eq!(moderation.bulk_delete(room.id, room.owner, request).await.unwrap().deleted, 1);
-        let events = host.events(room.id, last + 1, last + 2).await.unwrap();
+        let events = host.events_unchecked(room.id, last + 1, last + 2).await.unwrap();
         let changes: Vec<_> = events.iter().map(|event| (event.user, event.body.target())).collect();
         assert_eq!(changes, [(viewer, Some(target)), (room.owner, Some(last))]);
     });

@@ -50,8 +50,8 @@ fn service(node: &Process) -> (Webhooks, Registry) {
 }
 
 fn create(node: &Process, webhooks: &Webhooks, request: Value) -> Result<IntegrationId, ErrorCode> {
-    let created = node.runtime.block_on(webhooks.create(serde_json::from_value(request).unwrap()));
-    created.map(|created| created.webhook.id).map_err(|error| error.code)
+    let created = node.runtime.block_on(webhooks.create_full(serde_json::from_value(request).unwrap()));
+    created.map(|created| created.webhook.webhook.id).map_err(|error| error.code)
 }
 
 /// The events of a busy room can be dated a little ahead of the clock.
@@ -84,7 +84,7 @@ fn a_new_webhook_stores_cursors_only_for_active_rooms_that_it_covers() {
 
     // A room that joins the filter starts now, although it has no cursor.
     pass_recent_events();
-    node.runtime.block_on(webhooks.update(one, serde_json::from_value(json!({ "rooms": rooms[..2] })).unwrap())).unwrap();
+    node.runtime.block_on(webhooks.update_full(one, serde_json::from_value(json!({ "rooms": rooms[..2] })).unwrap())).unwrap();
     cluster.post(rooms[1]);
     let received = || BTreeSet::from_iter(bodies.lock().iter().map(|body| format!("{} {}", body["data"]["room"], body["data"]["seq"])));
     let expected = BTreeSet::from([format!("\"{}\" 2", rooms[0]), format!("\"{}\" 3", rooms[1])]);
@@ -128,7 +128,7 @@ fn the_batch_setting_survives_other_changes() {
     assert_eq!(update(json!({ "batch": true })), Ok(true));
     node.runtime.block_on(webhooks.rotate_secret(id)).unwrap();
     node.runtime.block_on(webhooks.set_dead_letter_policy(id, DeadLetterPolicy { after_attempts: Some(3) })).unwrap();
-    node.runtime.block_on(webhooks.update(id, serde_json::from_value(json!({ "paused": true })).unwrap())).unwrap();
+    node.runtime.block_on(webhooks.update_full(id, serde_json::from_value(json!({ "paused": true })).unwrap())).unwrap();
     assert_eq!(update(json!({ "rooms": [RoomId::from_bytes([1; 16])] })), Ok(true));
 }
 

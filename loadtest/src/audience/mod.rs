@@ -20,7 +20,6 @@ use clap::Parser;
 use tokio::time::{Instant, sleep};
 
 pub use counts::Count;
-#[doc(hidden)]
 pub use report::{FullReport, Participation};
 pub use report::{Measurement, Report};
 
@@ -55,10 +54,8 @@ pub struct Options {
     /// Whether the audience consists of members who send `show` and receipts, instead of anonymous viewers.
     pub members: bool,
     /// Whether the viewers sign in and like one message each, next to a private chat.
-    #[doc(hidden)]
     pub likes: bool,
     /// With `likes`, the number of viewers who also try to post once.
-    #[doc(hidden)]
     pub posters: u32,
     /// Messages per second.
     pub rate: f64,
@@ -178,7 +175,6 @@ pub async fn run(options: &Options) -> Result<Report> {
 }
 
 /// Like [`run`], with the results of `likes`. A wrong total is an error too.
-#[doc(hidden)]
 pub async fn run_in_full(options: &Options) -> Result<FullReport> {
     options.validate()?;
     let (hubbub, participation) = run_on_hubbub(options).await?;

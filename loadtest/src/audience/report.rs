@@ -126,7 +126,6 @@ impl Report {
 }
 
 /// The results that only a run with `likes` has.
-#[doc(hidden)]
 #[derive(Clone, Debug, Serialize)]
 pub struct Participation {
     pub likes: u64,
@@ -176,7 +175,6 @@ impl Participation {
 }
 
 /// `Report` is released and cannot gain fields.
-#[doc(hidden)]
 #[derive(Clone, Debug, Serialize)]
 pub struct FullReport {
     #[serde(flatten)]

@@ -26,8 +26,6 @@ pub use index::Index;
 
 use crate::history::Run;
 
-pub use crate::compat::aliases::check::*;
-
 macro_rules! rules {
     ($($name:ident = $file:ident, $guarantee:literal;)*) => {
         /// A guarantee that every run must satisfy.

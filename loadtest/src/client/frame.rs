@@ -10,8 +10,6 @@ use schema::wire::Format;
 
 use super::Error;
 
-pub use crate::compat::aliases::client_frame::*;
-
 /// Larger than any message that a node sends. A greater length means that the parser has lost the frame boundary.
 const MESSAGE_BYTES_MAX: usize = 32 << 20;
 const READ_BYTES: usize = 32 * 1024;

@@ -40,8 +40,6 @@ pub use trust::{Tls, Trust};
 use crate::history::{Clock, Recorder};
 use driver::{Command, Driver};
 
-pub use crate::compat::aliases::client::*;
-
 const COMMANDS_MAX: usize = 256;
 
 #[derive(Debug, thiserror::Error)]

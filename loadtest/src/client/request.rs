@@ -3,8 +3,6 @@
 use schema::client::{self, RequestHeader, RoomCommand};
 use schema::{ClientEvent, EventBody, UserId};
 
-pub use crate::compat::aliases::client_request::*;
-
 /// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
 ///
 /// Panics on a command that has only a REST route.
@@ -68,7 +66,7 @@ pub fn parts(frame: &ClientEvent) -> Option<(RequestHeader, RoomCommand)> {
 pub fn matches_event(act: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
     match (act, body) {
         (RoomCommand::Post { text, reply, origin }, EventBody::Message(m)) => m.text == *text && m.reply == *reply && m.origin == *origin,
-        (RoomCommand::Edit { target, text }, EventBody::Edit { target: at, text: now }) => target == at && text == now,
+        (RoomCommand::Edit { target, text }, EventBody::Edit { target: at, text: now, .. }) => target == at && text == now,
         (RoomCommand::Delete { target, .. }, EventBody::Delete { target: at, .. }) => target == at,
         (RoomCommand::React { target, emoji, on }, EventBody::React { target: at, emoji: with, on: now }) => {
             target == at && emoji == with && on == now

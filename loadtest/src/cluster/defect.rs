@@ -49,7 +49,6 @@ pub struct NodeState {
 }
 
 impl LocalCluster {
-    #[doc(hidden)]
     pub async fn inject_defect(&self, defect: Defect, index: usize) -> Result<()> {
         let net = self.net()?;
         let node = self.member(index)?;
@@ -68,20 +67,17 @@ impl LocalCluster {
     }
 
     /// While the store is unreachable, all connections to it are reset.
-    #[doc(hidden)]
     pub fn set_store_reachable(&self, is_reachable: bool) -> Result<()> {
         let hosts: Vec<_> = self.members().iter().map(|member| member.host).collect();
         self.filter_store_traffic(&hosts, if is_reachable { "accept" } else { RESET })
     }
 
-    #[doc(hidden)]
     pub async fn leader_index(&self) -> Result<usize> {
         let leader = self.leader().await?;
         self.members().iter().position(|member| member.host == leader.host).context("the leader has left the cluster")
     }
 
     /// Returns each node's own readiness, with its status and slots as the node `observer` reports them. `None` if that does not respond.
-    #[doc(hidden)]
     pub async fn node_states(&self, observer: usize) -> Result<Option<Vec<NodeState>>> {
         let Some(status) = self.status(&self.member(observer)?).await? else { return Ok(None) };
         let mut states = Vec::new();

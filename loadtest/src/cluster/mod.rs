@@ -3,7 +3,6 @@
 
 mod cpu;
 mod database;
-#[doc(hidden)]
 pub mod defect;
 mod fault;
 pub mod net;
@@ -28,8 +27,6 @@ use crate::process::{self, Key, LaunchOptions, Process};
 use crate::run::MonitoredNode;
 use relay::Relay;
 use store::Store;
-
-pub use crate::compat::aliases::cluster::*;
 
 /// How long a cluster may take to become healthy.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
@@ -299,7 +296,6 @@ impl LocalCluster {
     }
 
     /// Kills the store process and starts it again, without waiting for the nodes.
-    #[doc(hidden)]
     pub async fn restart_store(&self) -> Result<()> {
         self.store.lock().await.kill(Duration::ZERO).await
     }

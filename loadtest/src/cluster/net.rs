@@ -10,8 +10,6 @@ use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-pub use crate::compat::aliases::cluster_net::*;
-
 /// Describes a missing prerequisite or a failed command.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]

@@ -112,7 +112,7 @@ fn check_head(id: RoomId, probe: Position, found: &RoomView, recorder: &mut Reco
     if found.head.ordinal + 1 < probe.ordinal {
         recorder.add(Fact::Unread, format!("{} messages in the room", probe.ordinal), found.head.ordinal.to_string());
     }
-    let above_marker = found.head.ordinal.saturating_sub(found.marker.ordinal);
+    let above_marker = found.head.ordinal.saturating_sub(found.marker.ordinal).min(schema::limits::UNREAD_MAX);
     if let Some(unread) = found.unread.filter(|unread| *unread != above_marker) {
         recorder.add(Fact::Unread, format!("{above_marker} unread messages"), unread.to_string());
     }

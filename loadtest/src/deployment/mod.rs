@@ -109,10 +109,6 @@ impl Deployment {
             return api.check_scopes().await;
         }
         ensure!(info["signup"].as_str().is_none_or(|policy| policy == "open"), "sign-up is not open on {node}; pass --api-key-file");
-        ensure!(
-            info["setup_required"] != true,
-            "{node} has no administrator yet, so a test account would become one; run `hubbub user add NAME` first, or pass --api-key-file"
-        );
         Ok(())
     }
 

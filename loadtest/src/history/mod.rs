@@ -7,7 +7,6 @@ mod entry;
 mod read;
 mod recorder;
 
-pub use crate::compat::aliases::history::*;
 pub use entry::{Entry, Line, ObservedEvent, RequestKey};
 pub use read::{Device, Error, Run};
 pub use recorder::{Clock, Recorder};

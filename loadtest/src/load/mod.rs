@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 pub use anyhow::Error;
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::PossibleValuesParser;
 use posts::Pace;
 use schema::RoomId;
 
@@ -27,11 +27,8 @@ pub use progress::{progress, progress_callback};
 pub use report::{Measurement, Report};
 
 use crate::cluster::Database;
-use crate::compat::spelling::BENCHMARKS;
 use crate::process::{self, Process};
 use crate::users::{self, TestUser};
-
-pub use crate::compat::aliases::load::*;
 
 /// The 128-byte text of the messages that need no number.
 const TEXT: &str =
@@ -53,7 +50,7 @@ pub struct Options {
     #[arg(long, default_value_t = 10_000)]
     pub connections: usize,
     /// Run only these benchmarks; defaults to all single-node benchmarks
-    #[arg(long, value_name = "BENCHMARK", value_parser = benchmark_parser())]
+    #[arg(long, value_name = "BENCHMARK", value_parser = PossibleValuesParser::new(benchmark_names()))]
     pub only: Vec<String>,
     /// Number of node kills in `cluster-failover`
     #[arg(long, default_value_t = 30)]
@@ -69,12 +66,6 @@ pub struct Options {
     /// The machine's CPU count before this process pinned itself to one. The node may use all of them.
     #[arg(skip = process::processors())]
     pub processors: usize,
-}
-
-/// Accepts either spelling of a benchmark's name, and returns the released one.
-fn benchmark_parser() -> impl TypedValueParser<Value = String> {
-    let names = benchmark_names().into_iter().map(|name| PossibleValue::new(BENCHMARKS.standard(name)).alias(name));
-    PossibleValuesParser::new(names).map(|name| BENCHMARKS.released(&name).to_owned())
 }
 
 /// The single-node benchmarks, in run order.
@@ -99,17 +90,17 @@ pub async fn bench(options: &Options) -> Result<Report, Error> {
     for name in benchmark_names().into_iter().filter(is_wanted) {
         let folder = tempfile::tempdir()?;
         let overrides = match name {
-            "idle" | "idle-20" | "sleeping-rooms" => idle_keys.clone(),
+            "idle" | "idle-20" | "passive-rooms" => idle_keys.clone(),
             "slow-readers" => slow_readers::keys(),
             "database-room" | "database-rooms" => database::keys(),
-            "group-kills" if options.database.is_configured() => database::keys(),
+            "cluster-failover" if options.database.is_configured() => database::keys(),
             _ => Vec::new(),
         };
         let is_overridden = |(section, key, _): &process::Key<'_>| overrides.iter().any(|(s, k, _)| (s, k) == (section, key));
         let mut keys: Vec<_> = keys.iter().filter(|key| !is_overridden(key)).cloned().collect();
         keys.extend(overrides);
         let outcome = run_benchmark(name, options, &keys, folder.path(), files_max).await;
-        results.extend(outcome.with_context(|| format!("benchmark `{}` failed", BENCHMARKS.standard(name)))?);
+        results.extend(outcome.with_context(|| format!("benchmark `{name}` failed"))?);
     }
     let mut changed: Vec<String> = keys.iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
     for (name, keys) in [("idle users", idle_keys), ("slow readers", slow_readers::keys())] {

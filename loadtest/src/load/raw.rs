@@ -17,8 +17,6 @@ use crate::counting::hubbub;
 use crate::run::wire::{PeekedFrame, peek_frame};
 use crate::users::TestUser;
 
-pub use crate::compat::aliases::load_raw::*;
-
 /// Counters that all connections of a run share.
 #[derive(Debug, Default)]
 pub struct Counts {

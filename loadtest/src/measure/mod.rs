@@ -5,7 +5,6 @@ pub mod own;
 mod samples;
 mod tally;
 
-pub use crate::compat::aliases::measure::*;
 pub use latencies::Latencies;
 pub(crate) use samples::Samples;
 pub use tally::{ActionKind, ActionStats, Tally};

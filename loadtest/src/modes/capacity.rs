@@ -23,7 +23,7 @@ pub struct Options {
     #[arg(long, value_name = "N", requires = "find_users")]
     from: Option<NonZeroU32>,
     /// Multiplier between steps until one fails [default: 1.5, or 2 with --find-users]
-    #[arg(long = "step-factor", alias = "grow", value_name = "FACTOR")]
+    #[arg(long = "step-factor", value_name = "FACTOR")]
     grow: Option<f64>,
     /// Maximum number of steps [default: 16, or 32 with --find-users]
     #[arg(long)]

@@ -50,7 +50,7 @@ fn scenario(options: &Options) -> Result<Scenario> {
     let name = match (node.group, node.net) {
         (false, _) => "chaos",
         (true, false) if node.database.is_configured() => "chaos-database",
-        (true, false) => "chaos-group",
+        (true, false) => "chaos-cluster",
         (true, true) => "chaos-net",
     };
     let mut written = built_in(name).context("the built-in scenario is invalid")?;

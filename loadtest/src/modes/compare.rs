@@ -17,7 +17,7 @@ pub struct Options {
     #[arg(long, num_args = 1.., value_name = "RUN")]
     with: Vec<PathBuf>,
     /// Exit with 99 on a statistically significant regression above this percentage
-    #[arg(long = "max-regression", alias = "worse-max", value_name = "PERCENT")]
+    #[arg(long = "max-regression", value_name = "PERCENT")]
     worse_max: Option<f64>,
     /// Also write the comparison to this HTML file
     #[arg(long, value_name = "FILE")]

@@ -69,7 +69,6 @@ enum Mode {
     /// Drop 17,000 connections at once and measure how they resume
     Storm(run::ScenarioOptions),
     /// Measure memory per user with 68,000 users on four local nodes
-    #[command(alias = "crowd")]
     UserMemory(user_memory::Options),
     /// Disconnect every client for 2 s every 15 s while each posts two messages per second
     Jitter(run::ScenarioOptions),
@@ -84,7 +83,6 @@ enum Mode {
     /// Check a recorded history (a JSON Lines file or a directory of them) against all consistency rules
     Check(check::Options),
     /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
-    #[command(alias = "figures")]
     Components(BenchmarkCommand<crate::load::Options>),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
     Realistic(BenchmarkCommand<realistic::Options>),
@@ -113,7 +111,6 @@ enum Mode {
     /// Count instructions, allocations, system calls and context switches per post and per connection, and measure an idle node
     Counts(BenchmarkCommand<counts::Options>),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm, unstable connections and counts
-    #[command(alias = "guards")]
     Regression(regression::Options),
     /// Print the JSON Schema of scenarios or reports
     Schema {

@@ -46,7 +46,7 @@ pub struct Options {
     #[arg(long, default_value_t = 1, value_name = "N")]
     pub nodes: u32,
     /// The nodes form one cluster; with --start, they share a store process
-    #[arg(long = "cluster", alias = "group")]
+    #[arg(long = "cluster")]
     pub group: bool,
     /// Run the cluster in network namespaces to allow network faults; requires Linux, root and nftables
     #[arg(long, requires = "group")]

@@ -45,7 +45,6 @@ pub fn schema(document: Document) -> String {
         Document::Scenario => {
             let mut schema = schemars::schema_for!(Scenario);
             schema.pointer_mut("").into_iter().for_each(crate::scenario::Additions::add_to_schema);
-            schema.pointer_mut("").into_iter().for_each(crate::compat::spelling::add_to_schema);
             schema
         }
         Document::Run => schemars::schema_for!(ReportFile),

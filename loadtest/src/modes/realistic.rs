@@ -30,7 +30,7 @@ pub struct Options {
     #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=DATABASE_SECONDS_MAX))]
     seconds: u64,
     /// Features to measure alone, besides the trials with none and with all; without a value, no feature is measured alone
-    #[arg(long = "features", alias = "alone", value_name = "FEATURE", value_enum, value_delimiter = ',', num_args = 0.., default_values_t = Feature::ALL)]
+    #[arg(long = "features", value_name = "FEATURE", value_enum, value_delimiter = ',', num_args = 0.., default_values_t = Feature::ALL)]
     alone: Vec<Feature>,
     /// Maximum number of capacity trials; 0 measures only the costs
     #[arg(long, default_value_t = 6, value_name = "N")]

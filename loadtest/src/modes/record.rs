@@ -27,7 +27,7 @@ pub fn record(options: &Options) -> Result<u8> {
     let mut stats = AccessLogStats::default();
     // Clients control parts of a line, so it need not be UTF-8.
     for line in BufReader::new(file).split(b'\n') {
-        stats.add_line(&String::from_utf8_lossy(&line.with_context(cannot_read)?));
+        stats.add_line(&encoding_rs::UTF_8.decode_with_bom_removal(&line.with_context(cannot_read)?).0);
     }
     stats.check().map_err(|reason| anyhow!("{}: {reason}", options.log.display()))?;
     if let Some((count, first)) = stats.malformed {

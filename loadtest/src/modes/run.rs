@@ -11,7 +11,7 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::{Figure, RunReport};
 use crate::run::{self, RunEvent};
-use crate::scenario::{BUILT_IN, FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
+use crate::scenario::{FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
 use crate::view::View;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -58,7 +58,7 @@ pub struct ScenarioOverrides {
     #[arg(long, value_name = "N")]
     pub accounts: Option<u32>,
     /// Duration of the last phase, such as 30s or 8h
-    #[arg(long = "duration", alias = "lasts", value_name = "TIME")]
+    #[arg(long = "duration", value_name = "TIME")]
     pub lasts: Option<Span>,
     /// Load multiplier, such as 0.1 for a tenth
     #[arg(long, value_name = "FACTOR")]
@@ -97,11 +97,9 @@ impl ScenarioOverrides {
 
 pub fn load(name: &str) -> Result<FullScenario> {
     let path = Path::new(name);
-    // A newer name must not hide a file that earlier releases would have read.
-    let is_released = BUILT_IN.iter().any(|(released, _)| *released == name);
-    let text = match built_in_text(name).filter(|_| is_released || !path.is_file()) {
+    let text = match built_in_text(name) {
         Some(text) => text.to_owned(),
-        None if path.exists() => std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?,
+        None if path.exists() => hubbub_credentials::read_text(path)?,
         None => bail!("{name} is neither a file nor a built-in scenario; available: {}", built_in_names().join(", ")),
     };
     FullScenario::read(&text).map_err(|errors| {

@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn only_runs_whose_processes_are_all_slowed_are_accepted() {
-        for line in ["run town --start", "chaos --cluster", "crowd --failover", "scale-out", "overload", "peers --peer floor=x"] {
+        for line in ["run town --start", "chaos --cluster", "user-memory --failover", "scale-out", "overload", "peers --peer floor=x"] {
             assert_eq!(refusal(line), None, "{line}");
         }
         for (line, reason) in [

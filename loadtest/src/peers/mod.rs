@@ -14,7 +14,6 @@ mod hubbub;
 mod nats;
 mod nchan;
 mod open_loop;
-#[doc(hidden)]
 pub mod overload;
 mod report;
 mod results;
@@ -68,13 +67,13 @@ pub struct Options {
     #[arg(long, value_name = "FACTOR")]
     load: Option<f64>,
     /// Posts in flight per room in the `large-rooms` workload
-    #[arg(long = "in-flight", alias = "under-way", value_name = "N", value_delimiter = ',', default_value = "1,4,16")]
+    #[arg(long = "in-flight", value_name = "N", value_delimiter = ',', default_value = "1,4,16")]
     under_way: Vec<usize>,
     /// Number of rounds per server
-    #[arg(long = "rounds", alias = "turns", value_name = "N", default_value_t = 5)]
+    #[arg(long = "rounds", value_name = "N", default_value_t = 5)]
     turns: usize,
     /// Duration of each round
-    #[arg(long = "round-seconds", alias = "turn-seconds", value_name = "SECONDS", default_value_t = 2.0)]
+    #[arg(long = "round-seconds", value_name = "SECONDS", default_value_t = 2.0)]
     turn_seconds: f64,
     /// Exit with 99 if Hubbub's CPU per delivery in the `large-rooms` workload exceeds this multiple of a peer's
     #[arg(long)]

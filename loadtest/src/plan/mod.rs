@@ -17,8 +17,6 @@ use crate::scenario::{Persona, Scenario, Think};
 use load::LoadCurve;
 pub(crate) use random::Weights;
 
-pub use crate::compat::aliases::plan::*;
-
 /// Returns the scheduled actions per second at `at_s`, summed over all users.
 pub fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {
     let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();

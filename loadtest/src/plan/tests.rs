@@ -6,11 +6,11 @@ use super::*;
 
 fn scenario(more: &str) -> Scenario {
     let text = format!(
-        "name = \"x\"\nseed = 5\n[people]\nusers = 100\n\
+        "name = \"x\"\nseed = 5\n[population]\nusers = 100\n\
          [[rooms]]\ncount = 20\nmembers = 10\nzipf = 1.0\n[[rooms]]\ncount = 2\nmembers = 50\n\
          [persona.chatter]\nshare = 3\nper_minute = 60\nactions = {{ post = 3, react = 1 }}\n\
          [persona.lurker]\nshare = 1\nper_minute = 6\nactions = {{ read = 1 }}\n{more}\
-         [[phase]]\nname = \"steady\"\nlasts = \"60s\"\n"
+         [[phase]]\nname = \"steady\"\nduration = \"60s\"\n"
     );
     Scenario::read(&text).unwrap()
 }
@@ -26,7 +26,7 @@ fn seed_determines_the_plan() {
 
 #[test]
 fn worker_plans_add_up_to_the_whole_plan() {
-    let scenario = scenario("flaps = { every = \"15s\", away = \"2s\" }\n");
+    let scenario = scenario("flaps = { every = \"15s\", duration = \"2s\" }\n");
     let key = |action: &PlannedAction| (action.at_us, action.user);
     let mut one: Vec<_> = Plan::of(&scenario, 0, 1).collect();
     let mut three: Vec<_> = (0..3).flat_map(|worker| Plan::of(&scenario, worker, 3)).collect();
@@ -97,7 +97,7 @@ fn room_popularity_follows_the_zipf_distribution() {
 
 #[test]
 fn flapping_users_disconnect_at_their_interval() {
-    let plan = Plan::of(&scenario("flaps = { every = \"15s\", away = \"2s\" }\n"), 0, 1);
+    let plan = Plan::of(&scenario("flaps = { every = \"15s\", duration = \"2s\" }\n"), 0, 1);
     let mut cuts: HashMap<u32, Vec<u64>> = HashMap::new();
     for action in plan {
         if let Activity::Away { us } = action.what {

@@ -25,7 +25,6 @@ use rustix::process::{Resource, Signal, getrlimit};
 use crate::canary::Log;
 use crate::client::{Api, Target};
 
-pub use crate::compat::aliases::process::*;
 pub(crate) use admin::Metrics;
 pub use admin::{is_ready, metric, metric_by_labels};
 pub(crate) use cgroup::{CpuCgroups, CpuQuota};
@@ -58,11 +57,10 @@ fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
 /// A configuration entry as `(section, key, value)`, with the value in TOML syntax.
 pub type Key<'a> = (&'a str, &'a str, String);
 
-/// Returns configuration that lifts the per-address and per-user limits, because all load comes from one machine.
+/// Returns configuration that opens sign-up and lifts the per-address and per-user limits, because all load comes from one machine.
 pub fn unbounded_keys() -> Vec<Key<'static>> {
     let value = |n: u32| n.to_string();
     vec![
-        // In network namespaces, the harness is not on the node's loopback interface.
         ("auth", "signup", "\"open\"".to_owned()),
         ("auth", "signups_per_address_burst", value(1_000_000)),
         ("auth", "passwords_waiting_max", value(10_000)),
@@ -89,7 +87,7 @@ pub fn benchmark_keys() -> Vec<Key<'static>> {
     keys.push(("limits", "heartbeat_ms", "600000".to_owned()));
     keys.push(("limits", "outbox_frames_max", "1000000".to_owned()));
     keys.push(("limits", "outbox_bytes_max", (256 << 20).to_string()));
-    keys.push(("limits", "lot_inbox_bytes_max", (256 << 20).to_string()));
+    keys.push(("limits", "worker_queue_bytes_max", (256 << 20).to_string()));
     keys.push(("limits", "slow_ms", "600000".to_owned()));
     keys
 }

@@ -21,8 +21,6 @@ use crate::report::{RunReport, Verdict, screen};
 use crate::run::MonitoredNode;
 use crate::scenario::Scenario;
 
-pub use crate::compat::aliases::regression::*;
-
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The server's binary.

@@ -24,7 +24,11 @@ fn judged(limit_ms: f64, change: impl FnOnce(&mut RunReport)) -> RunReport {
 }
 
 fn outputs(report: &RunReport) -> [String; 3] {
-    [screen::screen(report), summary::summary(report).replace('\n', " "), html::page(report)]
+    [
+        screen::screen(report),
+        summary::summary_with(report, &Diagnosis::default()).replace('\n', " "),
+        html::page_with(report, &Diagnosis::default()),
+    ]
 }
 
 fn leave_unfinished(report: &mut RunReport) {
@@ -68,7 +72,7 @@ fn every_output_has_the_word_and_the_colour_of_the_exit_code() {
 fn a_benchmark_that_exceeded_a_limit_is_not_green() {
     let figures = vec![Figure::cost("pause", 9.0, "s")];
     let report = RunReport { verdict: Verdict::Green, exit_code: judge::THRESHOLD_MISSED, figures, ..RunReport::default() };
-    assert!(html::page(&report).contains("<header class=\"red\">"));
+    assert!(html::page_with(&report, &Diagnosis::default()).contains("<header class=\"red\">"));
     for text in outputs(&report) {
         assert!(text.contains("THRESHOLD MISSED") && !text.contains("GREEN"), "{text}");
     }
@@ -101,5 +105,5 @@ fn a_saturated_machine_in_slow_time_is_a_limit_and_certifies_nothing() {
     for text in [screen::screen_with(&report, &diagnosis), html::page_with(&report, &diagnosis), diagnosis.cause(&report, 0.0)] {
         assert!(text.contains("the real machine") && !text.contains("No monitored resource"), "{text}");
     }
-    assert!(summary::throughput_summary(&report).unwrap().ends_with("all cores were busy"));
+    assert!(summary::throughput_with(&report, &Diagnosis::default()).unwrap().ends_with("all cores were busy"));
 }

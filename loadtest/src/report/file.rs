@@ -140,7 +140,7 @@ mod tests {
         let comparison = compare(&runs(1.0), &runs(2.0));
         assert_eq!(comparison.rows.iter().map(|row| row.change).collect::<Vec<_>>(), [Change::Better, Change::Worse]);
         assert!(comparison.caveats.is_empty(), "{comparison}");
-        for text in [screen::screen(&runs(7.25)[0]), html::page(&runs(7.25)[0])] {
+        for text in [screen::screen(&runs(7.25)[0]), html::page_with(&runs(7.25)[0], &Default::default())] {
             assert!(text.contains("7.25") && !text.contains("expected"), "{text}");
         }
     }

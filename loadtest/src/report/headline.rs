@@ -4,8 +4,6 @@ use super::screen::counted;
 use super::{Figure, Latency, Moment, RunReport};
 use crate::measure::Samples;
 
-pub use crate::compat::aliases::report_headline::*;
-
 fn from_intended<'a>(report: &'a RunReport, action: &str) -> Option<&'a Latency> {
     report.action(action)?.from_intended.as_ref()
 }

@@ -4,8 +4,6 @@ use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict, sl
 use crate::measure::{ActionKind, Latencies, VIEWER_ACTIONS};
 use crate::scenario::{self, PERSONA_ACTIONS};
 
-pub use crate::compat::aliases::report_judge::*;
-
 /// The exit code of a run that passed.
 pub const GREEN: u8 = 0;
 /// The exit code of a run that had a violation, could not be completed or has no result.

@@ -26,7 +26,7 @@ fn threshold(of: &str, at_most: Option<f64>, at_least: Option<f64>) -> scenario:
 }
 
 fn exit_code(mut report: RunReport, thresholds: &[scenario::Threshold]) -> u8 {
-    report.judge(thresholds);
+    report.judge_with(thresholds, true);
     report.exit_code
 }
 
@@ -46,14 +46,14 @@ fn missed_or_unsampled_threshold_exits_with_99() {
 fn interrupted_run_neither_meets_nor_misses_its_thresholds() {
     let mut stopped = RunReport { stopped_s: Some(10.0), ..report(9_000, 100, 50.0) };
     assert_eq!(exit_code(stopped.clone(), &[]), GREEN);
-    stopped.judge(&[threshold("post.intended.p99_ms", Some(10.0), None), threshold("page.per_second", None, Some(1.0))]);
+    stopped.judge_with(&[threshold("post.intended.p99_ms", Some(10.0), None), threshold("page.per_second", None, Some(1.0))], true);
     assert_eq!((stopped.verdict, stopped.exit_code), (Verdict::Green, RED));
     assert_eq!(stopped.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>(), [None, None]);
 }
 
 #[test]
 fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
-    let changes: [fn(&mut Integrity); 9] = [
+    let changes: [fn(&mut Integrity); 8] = [
         |it| it.lost = 1,
         |it| it.doubled = 1,
         |it| it.reordered = 1,
@@ -62,7 +62,6 @@ fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
         |it| it.delivered = 9,
         |it| it.unknown = 1,
         |it| it.rooms_audited = 1,
-        |it| it.checker = Some("C5 violated 1 times".into()),
     ];
     for (index, change) in changes.into_iter().enumerate() {
         let mut report = report(11_000, 100, 50.0);
@@ -162,6 +161,6 @@ fn unfinished_or_idle_run_fails() {
     tally.of_mut(ActionKind::Post).begun = 5;
     tally.of_mut(ActionKind::Post).refused = 5;
     let mut refused = RunReport { actions: tally.actions(1.0), ..idle };
-    refused.judge(&[]);
+    refused.judge_with(&[], true);
     assert!(refused.exit_code == RED && refused.integrity.unfinished.unwrap().contains("5 started, 5 refused"));
 }

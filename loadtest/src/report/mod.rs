@@ -2,7 +2,7 @@
 
 pub mod compare;
 mod conclusion;
-pub(crate) mod diagnosis;
+pub mod diagnosis;
 pub(crate) mod file;
 pub mod headline;
 pub mod html;
@@ -16,5 +16,4 @@ pub(crate) mod slow_time;
 pub mod summary;
 pub(crate) mod table;
 
-pub use crate::compat::aliases::report::*;
 pub use run::*;

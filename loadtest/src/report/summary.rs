@@ -9,9 +9,6 @@ use super::screen::{grouped, ms};
 use super::table::Table;
 use super::{Integrity, RunReport, judge, sections, slow_time};
 
-pub use crate::compat::aliases::report_summary::*;
-pub use crate::compat::report::{sentence, summary, throughput_summary};
-
 const LINE_WIDTH: usize = 80;
 /// The number of violations that the summary lists.
 const VIOLATIONS_MAX: usize = 3;

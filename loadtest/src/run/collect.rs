@@ -241,9 +241,9 @@ mod tests {
     use super::*;
 
     fn scenario() -> Scenario {
-        let text = "name = \"x\"\n[people]\nusers = 1\n[[rooms]]\ncount = 1\nmembers = 1\n[persona.a]\nper_minute = 1\n\
-                    actions = { post = 1 }\n[[phase]]\nname = \"warm\"\nlasts = \"2s\"\nmeasured = false\n\
-                    [[phase]]\nname = \"steady\"\nlasts = \"3s\"\n";
+        let text = "name = \"x\"\n[population]\nusers = 1\n[[rooms]]\ncount = 1\nmembers = 1\n[persona.a]\nper_minute = 1\n\
+                    actions = { post = 1 }\n[[phase]]\nname = \"warm\"\nduration = \"2s\"\nmeasured = false\n\
+                    [[phase]]\nname = \"steady\"\nduration = \"3s\"\n";
         Scenario::read(text).unwrap()
     }
 

@@ -55,7 +55,6 @@ pub(crate) use job::{ConnectStalled, Participants, Protocol, ViewedRoom};
 pub(crate) use liveness::Liveness;
 pub(crate) use prepare::{Prepared, prepare};
 pub(crate) use stages::Connected;
-#[doc(hidden)]
 pub use user::SdkTimers;
 pub(crate) use viewers::{CENTRIFUGO_CONNECT, Message};
 
@@ -70,8 +69,6 @@ use faults::FaultInjector;
 use fleet::Fleet;
 use job::{CoordinatorMessage, Outcome, WorkerMessage};
 use nodes::ResourceMonitor;
-
-pub use crate::compat::aliases::run::*;
 
 #[derive(Clone)]
 pub struct Options {
@@ -183,7 +180,8 @@ pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: b
             None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--cluster"),
             None => (FaultRequirement::Nothing, ""),
         };
-        let name = crate::compat::spelling::SCENARIO_VALUES.standard(fault.kind.text());
+        let name = serde_json::json!(fault.kind);
+        let name = name.as_str().unwrap_or_default();
         let required = fault.kind.requirement();
         ensure!(
             required == FaultRequirement::Nothing || available != FaultRequirement::Nothing,

@@ -7,8 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::prose;
 use crate::plan::Random;
 
-pub use crate::compat::aliases::run_text::*;
-
 /// The minimum text length, which fits any marker.
 pub const MARKER_BYTES_MAX: usize = 64;
 

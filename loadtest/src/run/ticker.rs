@@ -61,8 +61,8 @@ mod tests {
 
     #[tokio::test]
     async fn late_worker_receives_every_action_with_its_scheduled_time() {
-        let text = "name = \"x\"\n[people]\nusers = 20\n[[rooms]]\ncount = 2\nmembers = 10\n[persona.a]\nper_minute = 6000\n\
-                    actions = { post = 1 }\n[[phase]]\nname = \"p\"\nlasts = \"300ms\"\n";
+        let text = "name = \"x\"\n[population]\nusers = 20\n[[rooms]]\ncount = 2\nmembers = 10\n[persona.a]\nper_minute = 6000\n\
+                    actions = { post = 1 }\n[[phase]]\nname = \"p\"\nduration = \"300ms\"\n";
         let plan = || Plan::of(&Scenario::read(text).unwrap(), 0, 1);
         // The plan started a second ago, so every action is overdue.
         let started = Instant::now().checked_sub(Duration::from_secs(1)).unwrap();

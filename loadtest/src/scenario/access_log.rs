@@ -11,8 +11,6 @@ use serde_json::Value;
 use super::log_time;
 use crate::measure::ActionKind;
 
-pub use crate::compat::aliases::scenario_access_log::*;
-
 #[derive(Debug, Default)]
 pub struct AccessLogStats {
     pub lines: u64,
@@ -47,7 +45,7 @@ struct Request<'a> {
 impl AccessLogStats {
     pub fn add_line(&mut self, line: &str) {
         self.lines += 1;
-        let line = line.trim_start_matches('\u{feff}').trim();
+        let line = line.trim();
         let json: Option<Value> = if line.starts_with('{') { serde_json::from_str(line).ok() } else { None };
         let request = match &json {
             Some(json) => parse_json_line(json),
@@ -198,7 +196,7 @@ nonsense"#;
     #[test]
     fn generated_persona_is_valid_in_a_scenario() {
         let text = format!(
-            "name = \"x\"\n[people]\nusers = 4\n[[rooms]]\ncount = 1\nmembers = 4\n[[phase]]\nname = \"p\"\nlasts = \"1s\"\n{}",
+            "name = \"x\"\n[population]\nusers = 4\n[[rooms]]\ncount = 1\nmembers = 4\n[[phase]]\nname = \"p\"\nduration = \"1s\"\n{}",
             stats().to_toml("ours")
         );
         assert_eq!(super::super::Scenario::read(&text).unwrap().persona["ours"].actions["post"], 2.0);
@@ -220,7 +218,7 @@ nonsense"#;
         let first = json_post(r#""ip":"10.0.0.1","time":1795261200"#);
         // The same client, two minutes later.
         for second in [
-            text("\u{feff}10.0.0.1 - - [21/Nov/2026:12:42:00 +0100]"),
+            text("10.0.0.1 - - [21/Nov/2026:12:42:00 +0100]"),
             text("Nov 21 11:42:00 lb haproxy[77]: 10.0.0.1 - - [21/Nov/2026:11:42:00 +0000]"),
             text("chat.example.org:443 10.0.0.1 - - [2026-11-21T11:42:00+00:00]"),
             json_post(r#""user":"-","remote_addr":"10.0.0.1","time_local":"21/Nov/2026:11:42:00 +0000""#),

@@ -1,7 +1,6 @@
 //! Pure. The built-in scenarios, embedded from `loadtest/scenarios`.
 
 use super::Scenario;
-use crate::compat::spelling::SCENARIOS;
 
 macro_rules! built_in {
     ($($name:literal,)*) => {
@@ -10,34 +9,31 @@ macro_rules! built_in {
     };
 }
 
-built_in! { "quick", "storm", "jitter", "capacity", "chaos", "chaos-group", "chaos-database", "chaos-net", "kills", "roll", "group-storm", "soak", "big-room", "town", "crowd", "product", "example", }
+built_in! { "quick", "storm", "jitter", "capacity", "chaos", "chaos-cluster", "chaos-database", "chaos-net", "kills", "rolling-restart", "cluster-storm", "soak", "big-room", "town", "user-memory", "product", "example", "live-event", "scale-out", }
 
-/// A file of the same name takes precedence over these scenarios. Only `FullScenario` can read `live-event`.
-const OVERRIDABLE: &[(&str, &str)] =
-    &[("live-event", include_str!("../../scenarios/live-event.toml")), ("scale-out", include_str!("../../scenarios/scale-out.toml"))];
-
+/// `None` also for `live-event`, which only `FullScenario` can read.
 pub fn built_in(name: &str) -> Option<Scenario> {
     // A test checks that all of them are valid.
     Scenario::read(built_in_text(name)?).ok()
 }
 
 pub(crate) fn built_in_text(name: &str) -> Option<&'static str> {
-    BUILT_IN.iter().chain(OVERRIDABLE).find(|(candidate, _)| *candidate == SCENARIOS.released(name)).map(|(_, text)| *text)
+    BUILT_IN.iter().find(|(candidate, _)| *candidate == name).map(|(_, text)| *text)
 }
 
 pub(crate) fn built_in_names() -> Vec<&'static str> {
-    BUILT_IN.iter().chain(OVERRIDABLE).map(|(name, _)| SCENARIOS.standard(name)).collect()
+    BUILT_IN.iter().map(|(name, _)| *name).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::scenario::FullScenario;
 
     #[test]
     fn built_in_scenarios_are_valid() {
         for (name, text) in BUILT_IN {
-            let scenario = Scenario::read(text).unwrap_or_else(|errors| panic!("{name}: {}", errors[0]));
-            assert_eq!(scenario.name, *name);
+            let scenario = FullScenario::read(text).unwrap_or_else(|errors| panic!("{name}: {}", errors[0]));
             assert!(!scenario.about.is_empty(), "{name} has no description");
         }
     }
@@ -51,8 +47,8 @@ mod tests {
     #[test]
     fn built_in_scenarios_round_trip_through_toml() {
         for (name, text) in BUILT_IN {
-            let scenario = Scenario::read(text).unwrap();
-            assert_eq!(Scenario::read(&scenario.to_toml()).unwrap(), scenario, "{name}");
+            let scenario = FullScenario::read(text).unwrap();
+            assert_eq!(FullScenario::read(&scenario.to_toml()).unwrap(), scenario, "{name}");
         }
     }
 }

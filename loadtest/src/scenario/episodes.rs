@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn each_seed_has_every_fault_in_its_own_order() {
-        for name in ["chaos-group", "chaos-database", "chaos-net"] {
+        for name in ["chaos-cluster", "chaos-database", "chaos-net"] {
             let scenario = built_in(name).unwrap();
             let orders: BTreeSet<_> = (1..=10).map(|seed| kinds(&vary(&scenario, scenario.duration_us(), seed))).collect();
             assert!(orders.len() >= 9, "{name}");
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn an_episode_stays_together() {
-        let scenario = built_in("chaos-group").unwrap();
+        let scenario = built_in("chaos-cluster").unwrap();
         for seed in 1..=10 {
             let order = kinds(&vary(&scenario, scenario.duration_us(), seed));
             assert!(order.windows(2).any(|pair| pair == [FaultKind::StorePause, FaultKind::StoreKill]), "{order:?}");
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn a_short_run_gets_the_faults_that_fit() {
-        let scenario = built_in("chaos-group").unwrap();
+        let scenario = built_in("chaos-cluster").unwrap();
         for seed in 1..=10 {
             let faults = vary(&scenario, 60_000_000, seed);
             assert!(!faults.is_empty() && faults.iter().all(|fault| last_start_us(fault) <= 60_000_000));

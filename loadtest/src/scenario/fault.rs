@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
     /// Connections drop without a close frame, then reconnect and resume.
-    #[serde(alias = "disconnect")]
+    #[serde(rename = "disconnect")]
     Cut,
     /// The node is killed (SIGKILL) and started again.
     Kill,
@@ -18,34 +18,34 @@ pub enum FaultKind {
     /// The node is killed, then the current leader; both are restarted.
     KillTwo,
     /// All nodes are restarted, one after the other.
-    #[serde(alias = "rolling_restart")]
+    #[serde(rename = "rolling_restart")]
     Roll,
     /// All slots are moved away from the node, and it is restarted.
     Drain,
     /// A new node joins; then the node is stopped and removed.
     Replace,
     /// The node is partitioned from the other nodes.
-    #[serde(alias = "partition")]
+    #[serde(rename = "partition")]
     Split,
     /// Packets from other nodes to the node are dropped.
-    #[serde(alias = "drop_inbound")]
+    #[serde(rename = "drop_inbound")]
     Deaf,
     /// Packets from the node to other nodes are dropped.
-    #[serde(alias = "drop_outbound")]
+    #[serde(rename = "drop_outbound")]
     Mute,
     /// The node reaches neither the others nor the store process.
-    #[serde(alias = "isolate")]
+    #[serde(rename = "isolate")]
     Alone,
     /// The node and the next one do not reach each other.
-    #[serde(alias = "partition_pair")]
+    #[serde(rename = "partition_pair")]
     Between,
     /// Each node reaches only its two neighbours.
-    #[serde(alias = "partition_ring")]
+    #[serde(rename = "partition_ring")]
     Ring,
     /// A `share` of all packets between nodes is lost.
     Loss,
     /// No node reaches the store process.
-    #[serde(alias = "store_partition")]
+    #[serde(rename = "store_partition")]
     StoreCut,
     /// The store process is killed (SIGKILL) and restarted. With a database, one node is killed and its supervisor must restart it.
     StoreKill,
@@ -79,6 +79,7 @@ impl FaultRequirement {
 }
 
 impl FaultKind {
+    /// The name in reports and histories.
     pub fn text(self) -> &'static str {
         match self {
             Self::Cut => "cut",
@@ -123,7 +124,7 @@ impl FaultKind {
 pub enum Which {
     /// Each node in turn.
     #[default]
-    #[serde(alias = "round_robin")]
+    #[serde(rename = "round_robin")]
     Turn,
     /// The current leader.
     Leader,

@@ -26,15 +26,13 @@ pub(crate) use validate::USERS_MAX;
 
 use crate::measure::ActionKind;
 
-pub use crate::compat::aliases::scenario::*;
-
 /// A scenario file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
     pub name: String,
     /// One-sentence description.
-    #[serde(default, alias = "description")]
+    #[serde(default, rename = "description")]
     pub about: String,
     /// The same seed gives the same plan, to the microsecond.
     #[serde(default = "default_seed")]
@@ -44,7 +42,7 @@ pub struct Scenario {
     /// Require TLS (an `https://` node URL).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
-    #[serde(alias = "population")]
+    #[serde(rename = "population")]
     pub people: People,
     pub rooms: Vec<Rooms>,
     pub persona: BTreeMap<String, Persona>,
@@ -196,7 +194,7 @@ impl Bytes {
 pub struct Flaps {
     pub every: Span,
     /// How long the client stays offline.
-    #[serde(alias = "duration")]
+    #[serde(rename = "duration")]
     pub away: Span,
 }
 
@@ -205,7 +203,7 @@ pub struct Flaps {
 #[serde(deny_unknown_fields)]
 pub struct Phase {
     pub name: String,
-    #[serde(alias = "duration")]
+    #[serde(rename = "duration")]
     pub lasts: Span,
     /// Multiplier for the personas' rates.
     #[serde(default = "default_factor")]
@@ -244,7 +242,7 @@ pub struct Fault {
     #[serde(default = "default_factor")]
     pub share: f64,
     /// Duration of the fault.
-    #[serde(default, alias = "duration")]
+    #[serde(default, rename = "duration")]
     pub away: Span,
     /// The cluster node to target.
     #[serde(default)]

@@ -28,7 +28,7 @@ impl fmt::Display for ScenarioError {
 impl ScenarioError {
     pub(super) fn from_toml(error: &toml::de::Error, text: &str) -> Self {
         let line = error.span().map_or(1, |span| text[..span.start.min(text.len())].matches('\n').count() + 1);
-        Self { line, key: String::new(), what: crate::compat::spelling::in_parse_error(&error.message().trim().replace('\n', " ")) }
+        Self { line, key: String::new(), what: error.message().trim().replace('\n', " ") }
     }
 }
 
@@ -42,8 +42,7 @@ const TEXT_BYTES_MAX: u32 = 16 * 1024;
 pub(super) type KeyErrors = Vec<(String, String)>;
 
 pub(super) fn locate_errors(errors: KeyErrors, text: &str) -> Vec<ScenarioError> {
-    let located = errors.into_iter().map(|(path, what)| (locate(text, &path), what));
-    located.map(|((line, key), what)| ScenarioError { line, key, what }).collect()
+    errors.into_iter().map(|(key, what)| ScenarioError { line: locate(text, &key), key, what }).collect()
 }
 
 impl Scenario {
@@ -55,9 +54,9 @@ impl Scenario {
             }
         };
         let users = self.people.users;
-        reject_if(users == 0, "people.users", "a run needs at least one user".into());
-        reject_if(users > USERS_MAX, "people.users", format!("{users} is more than {USERS_MAX}"));
-        reject_if(self.people.accounts == Some(0), "people.accounts", "a run needs at least one account".into());
+        reject_if(users == 0, "population.users", "a run needs at least one user".into());
+        reject_if(users > USERS_MAX, "population.users", format!("{users} is more than {USERS_MAX}"));
+        reject_if(self.people.accounts == Some(0), "population.accounts", "a run needs at least one account".into());
         reject_if(self.rooms.is_empty(), "rooms", "no rooms defined; add [[rooms]] with `count` and `members`".into());
         reject_if(self.persona.is_empty(), "persona", "no personas defined; add [persona.<name>] with `per_minute` and `actions`".into());
         reject_if(self.persona.values().map(|it| it.share).sum::<f64>() <= 0.0, "persona", "all shares are 0".into());
@@ -127,7 +126,7 @@ impl Persona {
         if let Some(flaps) = self.flaps
             && (flaps.away >= flaps.every || flaps.away.us() == 0)
         {
-            errors.push((format!("{path}.flaps.away"), "the duration must be greater than 0 and shorter than `every`".into()));
+            errors.push((format!("{path}.flaps.duration"), "the duration must be greater than 0 and shorter than `every`".into()));
         }
     }
 }
@@ -135,7 +134,7 @@ impl Persona {
 impl Phase {
     fn validate(&self, path: &str, errors: &mut KeyErrors) {
         if self.lasts.us() == 0 {
-            errors.push((format!("{path}.lasts"), "the duration must be greater than 0".into()));
+            errors.push((format!("{path}.duration"), "the duration must be greater than 0".into()));
         }
         if !is_weight(self.load) || !self.load_to.is_none_or(is_weight) {
             errors.push((format!("{path}.load"), "the load must be at least 0".into()));
@@ -176,7 +175,7 @@ impl Threshold {
 mod tests {
     use super::*;
 
-    const VALID: &str = "name = \"x\"\n[people]\nusers = 4\n[[rooms]]\ncount = 1\nmembers = 4\n[persona.a]\nper_minute = 1\nactions = { post = 1 }\n[[phase]]\nname = \"p\"\nlasts = \"1s\"\n";
+    const VALID: &str = "name = \"x\"\n[population]\nusers = 4\n[[rooms]]\ncount = 1\nmembers = 4\n[persona.a]\nper_minute = 1\nactions = { post = 1 }\n[[phase]]\nname = \"p\"\nduration = \"1s\"\n";
 
     /// Replaces `from` with `to` in the valid scenario and returns the errors, one per line.
     fn errors_for(from: &str, to: &str) -> String {
@@ -192,7 +191,7 @@ mod tests {
 
     #[test]
     fn validation_errors_name_the_line_and_key() {
-        assert_eq!(errors_for("users = 4", "users = 0").lines().next(), Some("line 3, `people.users`: a run needs at least one user"));
+        assert_eq!(errors_for("users = 4", "users = 0").lines().next(), Some("line 3, `population.users`: a run needs at least one user"));
         assert_eq!(errors_for("members = 4", "members = 5"), "line 6, `rooms.0.members`: cannot choose 5 members from 4 accounts");
         assert!(
             errors_for("{ post = 1 }", "{ pots = 1 }")
@@ -202,7 +201,7 @@ mod tests {
             errors_for("per_minute = 1\n", "per_minute = 1\ntext_bytes = 3\n")
                 .starts_with("line 9, `persona.a.text_bytes`: the text must be")
         );
-        assert_eq!(errors_for("\"1s\"", "\"0s\""), "line 12, `phase.0.lasts`: the duration must be greater than 0");
+        assert_eq!(errors_for("\"1s\"", "\"0s\""), "line 12, `phase.0.duration`: the duration must be greater than 0");
     }
 
     #[test]
@@ -220,19 +219,20 @@ mod tests {
             "{}",
             errors_for("\"1s\"", "\"1 year\"")
         );
-        assert!(errors_for("lasts = ", "lasts ").starts_with("line 12: "));
+        assert!(errors_for("duration = ", "duration ").starts_with("line 12: "));
     }
 
     #[test]
     fn late_faults_and_repeats_without_an_interval_are_rejected() {
-        let fault = |more: &str| errors_for("lasts = \"1s\"\n", &format!("lasts = \"1s\"\n[[fault]]\ndo = \"cut\"\n{more}\n"));
+        let fault = |more: &str| errors_for("duration = \"1s\"\n", &format!("duration = \"1s\"\n[[fault]]\ndo = \"disconnect\"\n{more}\n"));
         assert_eq!(fault("at = \"2s\""), "line 15, `fault.0.at`: the fault is scheduled after the last phase");
         assert!(fault("at = \"0s\"\ntimes = 3").starts_with("line 13, `fault.0.every`: a repeated fault"));
     }
 
     #[test]
     fn threshold_on_an_unknown_metric_is_rejected() {
-        let errors = errors_for("lasts = \"1s\"\n", "lasts = \"1s\"\n[[threshold]]\nof = \"deliver.intended.p98_ms\"\nat_most = 1.0\n");
+        let errors =
+            errors_for("duration = \"1s\"\n", "duration = \"1s\"\n[[threshold]]\nof = \"deliver.intended.p98_ms\"\nat_most = 1.0\n");
         assert!(errors.starts_with("line 14, `threshold.0.of`: "), "{errors}");
     }
 }

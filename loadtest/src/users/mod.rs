@@ -22,8 +22,6 @@ pub use source::source;
 
 use crate::client::{Api, Error, Settings, Target};
 
-pub use crate::compat::aliases::users::*;
-
 /// The password of the users of `sign_up`, which is only for temporary nodes. Scenarios use a random one.
 pub const PASSWORD: &str = "a load test's password canary-q7x";
 /// Set-up fails after this long without progress.

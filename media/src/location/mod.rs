@@ -1,14 +1,18 @@
-//! Finds location data in photos and videos of any size, and describes how to overwrite it.
+//! Finds location data in photos, videos and audio of any size, and describes how to overwrite it.
 //!
 //! Nothing moves, so every offset in the file stays valid and only the affected blocks need rewriting. A parser returns `None` where
 //! its structure is damaged, and its caller continues with the next structure.
 
+mod audio;
 mod boxes;
 mod embedded;
 mod heif;
+mod jpeg_xl;
+mod matroska;
 mod movie;
 mod patches;
 mod raster;
+mod raw;
 mod scanner;
 mod tiff;
 mod tracks;
@@ -59,8 +63,14 @@ fn parser(head: &[u8]) -> Option<fn(&mut Scanner<'_>) -> Option<()>> {
         (Some("image/png"), ..) => raster::png,
         (Some("image/webp"), ..) => raster::webp,
         (_, b"II*\0" | b"MM\0*" | b"II+\0" | b"MM\0+", _) => tiff::file,
-        // Canon's raw format cannot be developed without its private boxes and tracks.
-        _ if head[4..].starts_with(b"ftypcrx ") => return None,
+        (_, b"IIRO" | b"IIRS" | b"MMOR" | b"IIU\0", _) => raw::tiff_variant,
+        _ if head.starts_with(b"FUJIFILMCCD-RAW") => raw::fujifilm,
+        _ if head[4..].starts_with(b"ftypcrx ") => raw::canon,
+        (_, b"\0\0\0\x0c", b"JXL ") => jpeg_xl::file,
+        (Some("video/webm"), ..) => matroska::file,
+        (Some("audio/ogg"), ..) => audio::ogg,
+        (Some("audio/flac"), ..) => audio::flac,
+        _ if crate::sniff::id3_length(head).is_some() => audio::id3,
         (_, _, b"ftyp" | b"moov" | b"mdat" | b"wide" | b"free" | b"skip" | b"pnot") => movie::file,
         _ => return None,
     })

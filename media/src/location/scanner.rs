@@ -96,6 +96,18 @@ impl<'a> Scanner<'a> {
         }
     }
 
+    /// Rises when a separate range is filled.
+    pub fn fill_count(&self) -> usize {
+        self.fills.len()
+    }
+
+    /// Writes the bytes in which `new` differs from `old`, which starts at `offset`.
+    pub fn replace(&mut self, offset: u64, old: &[u8], new: &[u8]) {
+        for (at, (_, byte)) in (offset..).zip(old.iter().zip(new)).filter(|(_, (old, new))| old != new) {
+            self.fill(at..at + 1, *byte);
+        }
+    }
+
     pub fn write(&mut self, offset: u64, bytes: &[u8]) {
         for (at, byte) in (offset..self.length).zip(bytes) {
             self.fill(at..at + 1, *byte);

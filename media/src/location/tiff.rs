@@ -82,6 +82,12 @@ pub fn exif(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
     Some(())
 }
 
+/// `span` is a TIFF file whose first directory is the GPS directory.
+pub fn gps_only(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
+    let tiff = Tiff::open(scanner, span)?;
+    tiff.empty_gps(scanner, tiff.first)
+}
+
 pub fn iptc(scanner: &mut Scanner<'_>, mut rest: Span) -> Option<()> {
     while let [0x1c, record, dataset] = scanner.take(&mut rest, 3)?[..] {
         let length = scanner.number(&mut rest, 2)?;
@@ -98,6 +104,8 @@ impl Tiff {
         let magic = scanner.head(&span, 4)?;
         let offset_bytes = match &magic[..] {
             b"II*\0" | b"MM\0*" => 4,
+            // The raw formats of Olympus and Panasonic.
+            b"IIRO" | b"IIRS" | b"MMOR" | b"IIU\0" => 4,
             b"II+\0" | b"MM\0+" => 8,
             _ => return None,
         };

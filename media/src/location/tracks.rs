@@ -6,7 +6,7 @@ use super::boxes::Atom;
 use super::{Scanner, Span, after, mentions, names_location, within};
 
 const TRACKS_MAX: usize = 4096;
-const TEXT_BYTES_MAX: u64 = 16 << 10;
+pub const TEXT_BYTES_MAX: u64 = 16 << 10;
 /// Reading every subtitle would read the whole file once for each language.
 const SUBTITLES_CHECKED: u8 = 32;
 
@@ -183,7 +183,7 @@ impl Content {
     }
 }
 
-fn has_coordinates(text: &[u8]) -> bool {
+pub fn has_coordinates(text: &[u8]) -> bool {
     let has_decimals = text.windows(5).any(|number| number[0] == b'.' && number[1..].iter().all(u8::is_ascii_digit));
     let has_pair = text.windows(2).filter(|number| number[0] == b'.' && number[1].is_ascii_digit()).count() >= 2;
     (has_decimals && has_pair && names_location(text)) || mentions(text, &[b"gprmc,", b"gnrmc,", b"gpgga,", b"gps (n/a"])

@@ -89,7 +89,6 @@ impl Header {
         Self::new(crate::sniff::content_type(bytes, "")?, width.into(), height.into())
     }
 
-    #[doc(hidden)]
     pub fn new(content_type: &'static str, width: u64, height: u64) -> Option<Self> {
         let header = Self { content_type, width: width as u32, height: height as u32, animated: false, colour: None };
         (1..=PIXELS_MAX).contains(&width.saturating_mul(height)).then_some(header)

@@ -17,7 +17,6 @@ impl Storage {
     /// Does not contact the service, so that a node starts during an outage. With `virtual_hosted`, the bucket's name is the first label of
     /// the host name, instead of the first segment of the path.
     /// `new_client` sets up TLS and proxies, for HTTP/1.1.
-    #[doc(hidden)]
     pub fn s3_with_client(
         bucket: &Bucket<'_>,
         virtual_hosted: bool,
@@ -27,7 +26,6 @@ impl Storage {
     }
 
     /// Like [`Self::s3_with_client`], but waits for minutes on a slow link or a failing service.
-    #[doc(hidden)]
     pub fn s3_for_bulk(
         bucket: &Bucket<'_>,
         virtual_hosted: bool,

@@ -13,7 +13,6 @@ use super::Storage;
 
 const PREFIX: &str = "hubbub-restored/";
 
-#[doc(hidden)]
 pub struct Claim {
     pub installation: Uuid,
     pub is_contested: bool,
@@ -37,19 +36,16 @@ impl Claim {
 }
 
 impl Storage {
-    #[doc(hidden)]
     pub async fn claims(&self) -> io::Result<Vec<Claim>> {
         let objects: Vec<ObjectMeta> = self.objects.list(Some(&Path::from(PREFIX))).try_collect().await?;
         Ok(objects.iter().filter_map(Claim::parse).collect())
     }
 
-    #[doc(hidden)]
     pub async fn claim(&self, installation: Uuid) -> io::Result<()> {
         self.objects.put(&path(installation), PutPayload::new()).await?;
         Ok(())
     }
 
-    #[doc(hidden)]
     pub async fn contest(&self, claim: &Claim, by: Uuid) -> io::Result<()> {
         self.objects.put(&path(claim.installation), format!("in use by installation {by}\n").into()).await?;
         Ok(())

@@ -35,7 +35,6 @@ use object_store::{ObjectStore, ObjectStoreExt, PutPayload};
 use uuid::Uuid;
 
 use cipher::Cipher;
-#[doc(hidden)]
 pub use claims::Claim;
 
 pub type ByteStream = BoxStream<'static, io::Result<Bytes>>;

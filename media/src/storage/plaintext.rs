@@ -15,7 +15,6 @@ use super::{PartName, Storage, ignore_missing};
 
 impl Storage {
     /// The parts of each file that have an unencrypted object, or the temporary file of an interrupted write of one.
-    #[doc(hidden)]
     pub async fn plain_files(&self) -> io::Result<BTreeMap<Uuid, BTreeSet<u64>>> {
         let mut parts = Vec::new();
         let mut listing = self.objects.list(None);
@@ -35,7 +34,6 @@ impl Storage {
     /// Replaces a part's unencrypted object, and returns its size. The part stays readable with this storage's key throughout.
     ///
     /// Errors: `InvalidData` if the part is damaged, or has an encrypted object that cannot replace the unencrypted one. Both stay then.
-    #[doc(hidden)]
     pub async fn encrypt_part(&self, name: PartName) -> io::Result<u64> {
         let cipher = self.cipher(name).ok_or_else(|| io::Error::other("the storage has no encryption key"))?;
         if let Some(directory) = self.directory.clone() {

@@ -11,14 +11,12 @@ use super::Storage;
 
 impl Storage {
     /// Writes a scratch object of `bytes`, whose name starts with `prefix`, and returns that name.
-    #[doc(hidden)]
     pub async fn put_scratch(&self, prefix: &str, bytes: usize) -> io::Result<String> {
         let name = format!("{prefix}hubbub-check-{}", Uuid::new_v4());
         self.put_object(&name, Bytes::from(vec![0; bytes])).await?;
         Ok(name)
     }
 
-    #[doc(hidden)]
     pub async fn delete_scratch(&self, name: &str) -> io::Result<()> {
         Ok(self.objects.delete(&Path::parse(name).map_err(io::Error::other)?).await?)
     }

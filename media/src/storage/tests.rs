@@ -129,7 +129,7 @@ async fn damage_to_a_plain_part_is_found_and_a_part_without_a_checksum_is_read()
 fn virtual_hosted_addressing_puts_the_bucket_in_the_host_name_once() {
     let describe = |endpoint, virtual_hosted| {
         let bucket = Bucket { name: "chat", endpoint, region: "", access_key: "key", secret: "secret" };
-        format!("{:?}", Storage::s3_with_addressing(&bucket, virtual_hosted).unwrap().objects)
+        format!("{:?}", Storage::s3_with_client(&bucket, virtual_hosted, reqwest::Client::builder).unwrap().objects)
     };
     assert!(describe("https://s3.example.org/", false).contains("\"https://s3.example.org/chat\""));
     assert!(describe("https://s3.example.org/", true).contains("\"https://chat.s3.example.org\""));

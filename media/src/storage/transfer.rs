@@ -73,7 +73,6 @@ impl Storage {
     }
 
     /// Fails unless this storage's key opens every encrypted object. Reports the running total of their sizes.
-    #[doc(hidden)]
     pub async fn require_own_objects(&self, progress: &mut (dyn FnMut(u64) + Send)) -> io::Result<()> {
         let storage = self.clone();
         let checks = self.objects.list(None).map(move |object| storage.clone().check_object(object));

@@ -81,6 +81,22 @@ pub fn heic(kind: &[u8], item: &[u8], is_inline: bool) -> Vec<u8> {
     container(b"heic", &[in_file, KEPT], &[&atom(b"meta", &[&[0; 4], &meta.concat()])])
 }
 
+fn element(id: &[u8], body: &[&[u8]]) -> Vec<u8> {
+    let body = body.concat();
+    [id, &words(&[0x1000_0000 + body.len()]), &body].concat()
+}
+
+fn tag(name: &[u8], value: &[u8], nested: &[u8]) -> Vec<u8> {
+    let simple = element(b"\x67\xc8", &[&element(b"\x45\xa3", &[name]), &element(b"\x44\x87", &[value]), nested]);
+    element(b"\x12\x54\xc3\x67", &[&element(b"\xbf", &[&[0; 4]]), &element(b"\x73\x73", &[&simple])])
+}
+
+/// A live recording, whose segment and cluster have no size.
+fn matroska(after_cluster: &[u8]) -> Vec<u8> {
+    let block = element(b"\xa3", &[b"\x81\0\0\0", KEPT]);
+    [b"\x1a\x45\xdf\xa3\x80\x18\x53\x80\x67\xff\x1f\x43\xb6\x75\xff", &block[..], &tag(b"TITLE", KEPT, &[]), after_cluster].concat()
+}
+
 pub fn videos() -> Vec<(&'static str, Vec<u8>)> {
     let with = |header: &[u8]| movie(&[KEPT], header);
     let route = |description: &[u8]| movie(&[SECRET, KEPT, SECRET, KEPT], &track(b"meta", description, 16, &[24, 56]));
@@ -101,6 +117,12 @@ pub fn videos() -> Vec<(&'static str, Vec<u8>)> {
         ("Apple location track", route(&atom(b"mebx", &[b"com.apple.quicktime.location.ISO6709"]))),
         ("subtitles", movie(&[b"GPS ", KEPT, b"GPS ", SECRET], &track(b"sbtl", &atom(b"tx3g", &[]), 20, &[24, 44]))),
         ("fragments", fragmented()),
+        ("WebM", matroska(&tag(b"LOCATION-eng", SECRET, &[]))),
+        ("nested Matroska tag", matroska(&tag(b"RECORDING_LOCATION", &[], &element(b"\x67\xc8", &[&element(b"\x44\x87", &[SECRET])])))),
+        ("Matroska cover", matroska(&element(b"\x19\x41\xa4\x69", &[&element(b"\x46\x5c", &[b"..Exif\0\0", &exif()])]))),
+        ("ID3", [b"ID3\x03\0\0\0\0\0\x24TXXX\0\0\0\x1a\0\0\0location\0", SECRET, KEPT].concat()),
+        ("FLAC", [b"fLaC\x84\0\0\x25\0\0\0\0\x01\0\0\0\x19\0\0\0location=", SECRET, KEPT].concat()),
+        ("Ogg", [b"OggS", &[0; 22][..], b"\x01\x3dOpusTags\0\0\0\0\x01\0\0\0\x19\0\0\0location=", SECRET, KEPT].concat()),
         ("no file type", android[16..].to_vec()),
         ("truncated", android[..android.len() - 1].to_vec()),
         ("Android", android),
@@ -113,6 +135,9 @@ pub fn photos() -> Vec<(&'static str, Vec<u8>)> {
     let photo = heic(b"Exif", &[&[0; 4], &exif[..]].concat(), false);
     let segment = |body: &[u8]| [b"\xff\xe1", &words(&[body.len() + 2])[2..], body].concat();
     let segments = [segment(&[b"Exif\0\0", &exif[..]].concat()), segment(SECRET)].concat();
+    let jpeg_xl: &[u8] = b"\0\0\0\x0cJXL \r\n\x87\n";
+    let gps = atom(b"CMT4", &[b"MM\0*\0\0\0\x08\0\x01\0\x1c\0\x07", &words(&[16, 26, 0]), SECRET]);
+    let canon = atom(b"uuid", &[b"\x85\xc0\xb6\x87", &[0; 12], &atom(b"CMT3", &[KEPT]), &gps]);
     vec![
         ("inline Exif", heic(b"Exif", &exif, true)),
         ("XMP item", heic(b"mime\0application/rdf+xml\0", &xmp, false)),
@@ -124,6 +149,10 @@ pub fn photos() -> Vec<(&'static str, Vec<u8>)> {
         ("JPEG", [b"\xff\xd8", &segments[..], b"\xff\xda\0\x02", KEPT, b"\xff\xd9", &clip].concat()),
         ("PNG", [b"\x89PNG\r\n\x1a\n\0\0\0\x10eXIf", SECRET, b"....\0\0\x10\0IDAT", KEPT].concat()),
         ("WebP", [b"RIFF\0\0\0\x01WEBPEXIF\x4c\0\0\0", &exif[..], b"XMP \0\x10\0\0", &xmp].concat()),
+        ("JPEG XL", [jpeg_xl, &atom(b"Exif", &[&[0; 4], &exif]), &atom(b"xml ", &[&xmp]), &atom(b"brob", &[b"Exif", SECRET])].concat()),
+        ("CR3", container(b"crx ", &[KEPT], &[&atom(b"moov", &[&canon]), &atom(b"uuid", &[b"\xbe\x7a\xcf\xcb", &[0; 12], &xmp])])),
+        ("ORF", [b"MMOR", &exif[4..]].concat()),
+        ("RAF", [b"FUJIFILMCCD-RAW Exif\0\0", &exif[..]].concat()),
         ("TIFF", exif),
     ]
 }

@@ -131,7 +131,7 @@ class RealtimeClient:
         return _Stream(self._session, self._session.notices, self._session.notices.popleft)
 
     def view(self, room: str) -> RoomView | None:
-        """Return a subscribed room's pins, reaction totals and viewer count. It is None on a node of release 0.3.0 or earlier."""
+        """Return a subscribed room's pins, reaction totals and viewer count. It is None without a subscription."""
         return self._session.views.get(checked_id(room, "room"))
 
     def views(self) -> AsyncIterator[RoomView]:
@@ -272,7 +272,7 @@ class RealtimeClient:
         Args:
             room: The room's id.
             name: The room's `external_id`, instead of `room`.
-            token: A viewer token. Every reconnect needs a valid one, so pass a function that fetches it if the client may outlive it.
+            token: A viewer token. The subscription ends when it expires, unless you pass a function that fetches a new one.
             workspace: The external id of the tenant in which to look for `name`.
             reaction_events: Also deliver each `Reaction` through `events`. They are read from history, which a busy room can outpace.
         """

@@ -16,7 +16,6 @@ from .credentials import Authenticator
 from .errors import RealtimeError, backoff
 from .link import READY_TIMEOUT_MAX_S, READY_TIMEOUT_S, Link, open_socket
 from .models import Notice, Retrying
-from .resume_token import RESUME_LEVEL
 
 T = TypeVar("T")
 
@@ -173,6 +172,19 @@ class Connection:
             raise reply
         return reply
 
+    def renew(self, get_token: Callable[[], Awaitable[str | None]], room: str | None = None) -> None:
+        """Answer `token_expiring`. The server repeats it until a renewal succeeds, so one attempt is enough."""
+
+        async def attempt(link: Link) -> None:
+            try:
+                if token := await get_token():
+                    await self.request(link, "renew", {"token": token, "room": room})
+            except RealtimeError as error:
+                self._handler.notify(Retrying(error))
+
+        assert self.link
+        self.spawn(attempt(self.link))
+
     async def run(self) -> None:
         addresses = self._addresses
         while True:
@@ -197,7 +209,7 @@ class Connection:
                 await asyncio.sleep(next_delay(error, time.monotonic()))
 
     async def _serve(self, url: str) -> None:
-        """Return only if the node refused a resume token, as an older one does. The next attempt then uses an access token."""
+        """Return only if the node refused a resume token. The next attempt then uses an access token."""
         authenticator = self._authenticator
         resume_token = authenticator.resume_token() if authenticator else None
         token = resume_token or (await authenticator.access(url) if authenticator else None)
@@ -223,12 +235,14 @@ class Connection:
 
     def _pump(self, link: Link) -> None:
         self._handler.pump(link)
-        if self._authenticator and link.level >= RESUME_LEVEL and (token := self._authenticator.resume.due(time.time())):
+        if self._authenticator and (token := self._authenticator.resume.due(time.time())):
             link.request("rpc", token.renewal(), partial(self._authenticator.resume.answered, token))
 
     def _receive(self, kind: str, frame: Json) -> None:
         if kind == "reconnect":
             raise ReconnectRequested(frame["delay_ms"] / 1000, frame.get("node"))
+        if kind == "token_expiring" and "room" not in frame and self._authenticator:
+            self.renew(self._authenticator.renewal_token)
         self._handler.receive(kind, frame)
         if kind == "ready":
             self.changed.notify()

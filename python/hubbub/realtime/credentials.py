@@ -11,11 +11,10 @@ from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import TypeVar, cast
-from urllib.request import Request
 from uuid import UUID, uuid4
 
 from ..models import Json
-from ..transport import ApiError, encode_json, send_request
+from ..transport import ApiError, Request, encode_json, send_request
 from .errors import RealtimeError
 from .resume_token import ResumeTokens
 
@@ -78,6 +77,10 @@ class Authenticator:
         now = time.time()
         return self.resume.for_hello(now) if now >= self._expires_at else None
 
+    async def renewal_token(self) -> str | None:
+        """Return the callback's token as it is, which extends a connection. Other credentials cannot extend one."""
+        return await call_token_callback(self._credentials, self._callback_timeout) if callable(self._credentials) else None
+
     async def access(self, url: str) -> str:
         """Return an access token, from the node at `url` if a new one is needed."""
         async with self._renewal:
@@ -92,8 +95,7 @@ class Authenticator:
 
     async def get(self, url: str, path: str) -> Json:
         """Make one REST request as the user. A refused access token is a temporary error, and is replaced for the next attempt."""
-        request = Request(url + path)
-        request.add_unredirected_header("Authorization", f"Bearer {await self.access(url)}")
+        request = Request("GET", url + path, {"Authorization": f"Bearer {await self.access(url)}"})
         try:
             return cast(Json, await _in_thread(lambda: send_request(request, HTTP_TIMEOUT_S)))
         except ApiError as error:
@@ -157,9 +159,9 @@ class Authenticator:
             raise
 
     async def _post(self, url: str, body: Json, bearer: str | None = None, timeout: float = HTTP_TIMEOUT_S) -> Json:
-        request = Request(url, encode_json(body), {"Content-Type": "application/json", "Hubbub-Client": "native"})
+        request = Request("POST", url, {"Content-Type": "application/json", "Hubbub-Client": "native"}, encode_json(body))
         if bearer:
-            request.add_unredirected_header("Authorization", f"Bearer {bearer}")
+            request.headers["Authorization"] = f"Bearer {bearer}"
         try:
             async with asyncio.timeout(2 * timeout):
                 return cast(Json, await _in_thread(lambda: send_request(request, timeout)))

@@ -3,7 +3,7 @@
 An event is accepted only if it is the next of its room and the queue has space. Any other event merely raises the room's head, and is
 fetched from history later. Memory is therefore bounded although the socket is always read, so a full queue never delays an `ok`.
 
-From protocol level 5, a viewer gets totals instead of reactions. It catches up by subscribing again, which replays the other events, and
+A viewer gets totals instead of reactions. It catches up by subscribing again, which replays the other events, and
 reads history, which has every reaction, only for what the node cannot replay.
 """
 
@@ -14,7 +14,7 @@ from itertools import islice
 
 from ..models import Json
 from .errors import RealtimeError, backoff
-from .events import is_snapshot, membership_after, message_of, room_event_of
+from .events import membership_after, message_of, room_event_of
 from .join_search import JoinSearch
 from .models import InstallationChanged, Message, Notice, Positions, Reaction, RoomClosed, RoomEvent
 
@@ -53,8 +53,6 @@ class Room:
     is_viewer: bool = False
     is_subscribed: bool = False
     """The viewer's subscription exists on the current connection."""
-    has_totals: bool = False
-    """The latest subscription started with `snapshot`."""
     wants_reactions: bool = False
     """The viewer reads the reactions that totals stand for from history."""
     missed_totals: bool = False
@@ -71,7 +69,7 @@ class Room:
 
     @property
     def skips_reactions(self) -> bool:
-        return self.is_viewer and self.has_totals and not self.is_member and not self.wants_reactions
+        return self.is_viewer and not self.is_member and not self.wants_reactions
 
     @property
     def needs_replay(self) -> bool:
@@ -177,29 +175,26 @@ class Delivery:
         elif kind == "behind":
             room = self._rooms[frame["room"]]
             room.must_fetch = True
-            room.missed_totals = room.has_totals
+            room.missed_totals = room.is_viewer
             self._raise_head(frame["room"], frame["head"])
         if self.user:
             self._last_frame_ms = self._server_ms(now)
 
     def subscribed(self, frame: Json, now: float, *, wants_reactions: bool = False) -> None:
-        """Apply a `snapshot` or `subscribed` frame."""
+        """Apply a `snapshot` frame."""
         self._check_installation(frame["installation"])
         room = self._rooms[frame["room"]]
         if not room.is_member and not room.is_viewer:
             room.seq = max(room.seq, frame["head"])
         room.is_viewer = room.is_subscribed = True
-        room.has_totals = is_snapshot(frame)
         room.wants_reactions = wants_reactions
         room.missed_totals = False
         if room.skips_reactions:
             room.must_fetch = False
         if frame["start"] != "resumed" or frame["head"] < room.head:
             room.history_to = max(room.head, frame["head"])
-        if frame["start"] == "resumed" and room.has_totals:
+        if frame["start"] == "resumed":
             self._resume(frame, now)
-        elif frame["start"] == "resumed":
-            self.receive("events", frame, now)
         self._raise_head(frame["room"], frame["head"])
 
     def unsubscribed(self, key: str, reason: str | None = None) -> None:
@@ -211,7 +206,7 @@ class Delivery:
             self._notify(RoomClosed(key, room.seq, reason))
 
     def disconnected(self) -> None:
-        """The next `ready` or `subscribed` shows which rooms lag."""
+        """The next `ready` or `snapshot` shows which rooms lag."""
         self._lagging.clear()
         for room in self._rooms.values():
             room.is_subscribed = room.must_fetch = False

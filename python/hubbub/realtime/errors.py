@@ -14,7 +14,7 @@ class RealtimeError(Exception):
 
     Attributes:
         code: The server's error code, or one of the client's: `closed` after `close`, `offline` for a failed connection,
-            `token_callback` for a failed token callback, and `protocol_error` if the server rejected the connection's frames.
+            `token_callback` for a failed token callback, and `protocol_error` if the server is too old or rejected the client's frames.
         temporary: Whether the client retries. Temporary errors arrive in `Retrying` notices, and only `sign_out` raises them.
         retry_after: The delay that the server asked for, in seconds.
         reason: Tells apart errors that share a code, such as `banned`, `timed_out`, `slow_mode` or `over_budget`.

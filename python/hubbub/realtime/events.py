@@ -45,6 +45,7 @@ def message_of(event: Json) -> Message | None:
         encrypted="encrypted" in body,
         imported="origin" in body,
         silent=body.get("silent", False),
+        stored_at=event["at"],
     )
 
 
@@ -76,11 +77,6 @@ def membership_after(event: Json, user: str | None) -> bool | None:
     return None
 
 
-def is_snapshot(frame: Json) -> bool:
-    """Tell a `snapshot` frame from the `subscribed` frame of an older node."""
-    return "totals_from" in frame
-
-
 def finished_messages(entries: list[Json]) -> dict[int, Message]:
     """Return the messages of a frame for viewers by seq. The server has applied their edits."""
     return {message.seq: message for entry in entries if (message := message_of(entry["event"]))}
@@ -98,7 +94,7 @@ def apply_change(messages: dict[int, Message], change: RoomEvent | None) -> None
 
 
 def history_page(frame: Json) -> HistoryPage:
-    """Fold a `messages` or `viewer_page` frame, or a `snapshot` or `subscribed` frame with recent messages."""
+    """Fold a `messages` or `viewer_page` frame, or a `snapshot` frame with recent messages."""
     messages = finished_messages(frame.get("messages", []))
     for event in sorted(frame.get("events", []) + frame.get("marks", []), key=lambda event: event["seq"]):
         item = room_event_of(event)

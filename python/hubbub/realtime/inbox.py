@@ -34,7 +34,7 @@ class InboxRoom:
         kind: `direct`, `group` or `channel`.
         name: Empty if the room has none.
         at: The time of its latest event, in Unix milliseconds.
-        unread: Unread messages, without own and deleted ones.
+        unread: Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more.
         members: The number of members.
         participants: Up to 10 of the members.
         last_message: None if the room has no message.

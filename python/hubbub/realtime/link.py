@@ -4,7 +4,6 @@ import asyncio
 import json
 import logging
 import math
-import random
 import ssl
 import time
 from collections.abc import Callable
@@ -23,8 +22,8 @@ from .errors import RealtimeError, error_of
 
 TICK_S = 0.25
 """The resolution of retry delays and deadlines."""
-HEARTBEAT_LEVEL = 5
-"""From this protocol level on, the server sends the heartbeats."""
+SERVER_LEVEL_MIN = 6
+"""The lowest protocol level of a server that the client connects to."""
 QUIET_INTERVALS = 1.8
 """The server's heartbeat is overdue after this many times `heartbeat_ms`."""
 PONG_TIMEOUT_S = 5
@@ -35,8 +34,6 @@ READY_TIMEOUT_MAX_S = 80
 """Above the server's own deadline of 70 s."""
 INCOMING_BYTES_MAX = 128 << 20
 """`ready` takes several megabytes for 10,000 rooms, more than the library's default limit."""
-START_FRAMES = ("snapshot", "subscribed")
-"""One of these follows the `ok` for `subscribe` and is its real response. Nodes of release 0.3.0 and earlier send `subscribed`."""
 
 # At the debug level the library logs frames, which contain tokens and messages.
 SOCKET_LOGGER = logging.getLogger("hubbub.realtime.websockets")
@@ -95,8 +92,6 @@ class Link:
         """The server has accepted `hello`, or an anonymous connection's first `subscribe`."""
         self.was_served = False
         """The link became ready, or a request got a final answer. Either shows that the node works."""
-        self.level = 0
-        """The server's protocol level, once it has accepted `hello`."""
         self.retry_after = 0.0
         """The delay that the server asked for when it refused the link."""
         self.has_timed_out = False
@@ -111,9 +106,7 @@ class Link:
         self._pending: dict[int, Pending] = {}
         self._subscribing: dict[str, int] = {}
         self._heartbeat_s = 0.0
-        self._is_server_driven = False
         self._sent_at = self._received_at = time.monotonic()
-        self._ping_at = math.inf
         self._silence_deadline = time.monotonic() + ready_timeout
 
     def send(self, kind: str, body: Json) -> None:
@@ -121,7 +114,7 @@ class Link:
         self._sent_at = time.monotonic()
 
     def request(self, kind: str, body: Json, on_reply: OnReply) -> None:
-        """Call `on_reply` once: with the response, or with `offline` if the link closes first. For `subscribe`, see `START_FRAMES`."""
+        """Call `on_reply` once: with the response, or with `offline` if the link closes first. `subscribe` yields its `snapshot`."""
         if self.closed.is_set():
             return on_reply(RealtimeError("the connection closed"))
         number = next(self._ids)
@@ -161,18 +154,17 @@ class Link:
             self.wake.set()
 
     def _dispatch(self, kind: str, body: Json) -> None:
-        if kind in ("ready", *START_FRAMES) and not self.is_ready:
+        # An anonymous connection gets no `ready`. Only an old server responds to its `subscribe` with `subscribed`.
+        if kind == "subscribed" or (kind == "ready" and body["level"] < SERVER_LEVEL_MIN):
+            raise RealtimeError("the server is too old; upgrade it to 0.6.0 or later", "protocol_error")
+        if kind in ("ready", "snapshot") and not self.is_ready:
             self.is_ready = self.was_served = True
-            self.level = body.get("level", 0)
             self._heartbeat_s = body["heartbeat_ms"] / 1000
-            self._is_server_driven = self.level >= HEARTBEAT_LEVEL
-            self._schedule_ping()
         if kind == "heartbeat":
-            self._is_server_driven = True
             self.send("heartbeat", {})
-        if kind not in ("ok", "error", "history", "messages", "viewer_page", "rpc", *START_FRAMES):
+        if kind not in ("ok", "error", "history", "messages", "viewer_page", "rpc", "snapshot"):
             return self._on_frame(kind, body)
-        number = self._subscribing.pop(body["room"], 0) if kind in START_FRAMES else body["id"]
+        number = self._subscribing.pop(body["room"], 0) if kind == "snapshot" else body["id"]
         reply = error_of(body) if kind == "error" else body
         if isinstance(reply, RealtimeError) and not self.is_ready:
             self.retry_after = reply.retry_after
@@ -211,15 +203,9 @@ class Link:
             if self._is_ping_due(now):
                 self.send("ping", {"id": next(self._ids)})
                 self._silence_deadline = min(self._silence_deadline, now + PONG_TIMEOUT_S)
-                self._schedule_ping()
             if self.is_ready:
                 self._pump(self)
 
     def _is_ping_due(self, now: float) -> bool:
-        if not self._is_server_driven:
-            return now >= self._ping_at
         quiet_s = now - min(self._sent_at, self._received_at)
         return quiet_s >= QUIET_INTERVALS * self._heartbeat_s and self._silence_deadline == math.inf
-
-    def _schedule_ping(self) -> None:
-        self._ping_at = time.monotonic() + self._heartbeat_s * random.uniform(0.75, 0.95)

@@ -26,6 +26,7 @@ class Message:
         encrypted: Whether it is end-to-end encrypted. This client cannot decrypt it.
         imported: Whether it comes from another system's history. A bot should not answer it.
         silent: Whether the backend sent it without an unread count or a notification.
+        stored_at: When the server stored it, in Unix milliseconds. It differs from `at` only for an `imported` message.
     """
 
     room: str
@@ -42,6 +43,7 @@ class Message:
     encrypted: bool = False
     imported: bool = False
     silent: bool = False
+    stored_at: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,6 @@ from uuid import UUID
 from ..models import Json
 from .errors import RealtimeError
 
-RESUME_LEVEL = 5
 RENEW_BEFORE_S = 120
 RENEW_PAUSE_S = 30
 HELLO_MARGIN_S = 5

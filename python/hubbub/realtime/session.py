@@ -84,6 +84,8 @@ class Session:
             self._received(frame["events"] if kind == "events" else [frame])
         elif kind == "unsubscribed":
             self.subscriptions.end(frame["room"], frame["reason"])
+        elif kind == "token_expiring" and "room" in frame:
+            self.subscriptions.renew(frame["room"])
         elif kind == "signal":
             self._signalled(signal_of(frame))
         elif kind == "ready" and (lost := self.delivery.lost_read_markers(frame["rooms"])):

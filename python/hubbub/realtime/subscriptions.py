@@ -50,7 +50,7 @@ class Subscriptions:
         return room in self._tasks
 
     async def add(self, target: Json, options: Options) -> Json:
-        """Subscribe to the `room` or `name` in `target`, and return the `snapshot` or `subscribed` frame."""
+        """Subscribe to the `room` or `name` in `target`, and return the `snapshot` frame."""
         connection = self._connection
         connection.viewers += 1
         connection.changed.notify()
@@ -70,6 +70,11 @@ class Subscriptions:
             if room in self._tasks:
                 request = {"room": room, "after": self._delivery.viewer_position(room), "token": value}
                 await self._connection.request(link, "subscribe", request, lambda frame, _: self._established(options, link, frame, False))
+
+    def renew(self, room: str) -> None:
+        """Replace the room's viewer token before it expires, if a callback supplies it."""
+        if (options := self._options.get(room)) and callable(options.token):
+            self._connection.renew(partial(self._token_value, options.token), room)
 
     async def remove(self, room: str) -> None:
         if room not in self._tasks:

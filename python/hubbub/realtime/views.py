@@ -1,9 +1,9 @@
-"""Pure. Keeps the pins, reaction totals and other state of subscribed rooms, from the frames of protocol level 5."""
+"""Pure. Keeps the pins, reaction totals and other state of subscribed rooms."""
 
 from dataclasses import dataclass, field
 
 from ..models import Json
-from .events import apply_change, body_of, finished_messages, is_snapshot, room_event_of
+from .events import apply_change, body_of, finished_messages, room_event_of
 from .models import Deletion, Edit, HistoryDropped, Message, RoomView
 
 PINS_MAX = 50
@@ -70,8 +70,6 @@ class Views:
 
     def subscribed(self, frame: Json) -> None:
         room = frame["room"]
-        if not is_snapshot(frame):
-            return self.remove(room)
         pins = finished_messages(frame["pins"])
         state = _State(frame["installation"], frame["head"], frame["viewers"], frame["options"], pins)
         previous = self._rooms.get(room)

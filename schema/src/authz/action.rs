@@ -19,7 +19,7 @@ pub enum Action {
     /// Download the room as an archive.
     Export,
     Report,
-    /// Send a typing notice or a signal.
+    /// Send a typing notice or a signal. It is decided like `Post`, but slow mode does not apply.
     Signal,
     /// Tell an encrypted room that a member's devices changed.
     AnnounceDevices,
@@ -67,6 +67,8 @@ pub enum Action {
     /// Turn the assistant on or off, set its instructions, or stop another user's answer.
     ManageAssistant,
     Join,
+    /// Join a room as one of its members, which only repeats the role.
+    Rejoin,
     Leave,
     /// Add a user who is not a member.
     Invite {
@@ -154,11 +156,11 @@ impl Action {
             }
             Join | View => Impact::Entry,
             ClickButton => Impact::Visible,
-            Signal | AnnounceDevices | React | UseAssistant | MentionAll | EnableEncryption => Impact::Visible,
+            Rejoin | AnnounceDevices | React | UseAssistant | MentionAll | EnableEncryption => Impact::Visible,
             CreateRoom | CreateChannel | Invite { .. } | Remove { .. } | ChangeRole { .. } | Recover | DeleteRoom => Impact::Visible,
             ChangeSettings | Archive | SetPicture | ManageEmoji | ManageAssistant | SetRetention | SetTimer | SetAccess => Impact::Visible,
             GiveReason | BulkDelete | EndCall | Moderate | Sanction { .. } | LiftSanction { .. } | ResolveReport { .. } => Impact::Visible,
-            Post | EditMessage { .. } | Pin | Upload | RunCommand | EditDocument | WriteFolder | JoinCall | PresentStream => {
+            Post | Signal | EditMessage { .. } | Pin | Upload | RunCommand | EditDocument | WriteFolder | JoinCall | PresentStream => {
                 Impact::Publishes
             }
         }
@@ -169,7 +171,7 @@ impl Action {
     /// Frequent actions depend on the channel alone. The workspace cascade keeps its members and archive state up to date.
     pub fn needs_workspace(self) -> bool {
         use Action::*;
-        let reads = matches!(self, Read | View | Export | Report | UseAssistant);
+        let reads = matches!(self, Read | View | Export | Report | Rejoin | UseAssistant);
         let deletes = matches!(self, DeleteMessage { own: true } | DeleteDocument { own: true } | PurgeVersions { own: true });
         let posts = matches!(self, Signal | AnnounceDevices | Post | React | RemoveReaction | EditMessage { .. } | Upload | RunCommand);
         !(reads || deletes || posts || matches!(self, ClickButton | Leave | EditDocument | WriteFolder | DeleteFile { .. } | JoinCall))
@@ -179,7 +181,7 @@ impl Action {
     pub(super) fn allowed_when_archived(self) -> bool {
         use Action::*;
         let reads =
-            matches!(self, Read | View | Export | Report | Signal | AnnounceDevices | UseAssistant | BrowseChannels | ListAllChannels);
+            matches!(self, Read | View | Export | Report | Rejoin | AnnounceDevices | UseAssistant | BrowseChannels | ListAllChannels);
         let controls_access = matches!(self, Leave | Remove { .. } | ChangeRole { .. } | Recover | ManageInvites | SetAccess);
         let moderates =
             matches!(self, ReviewModeration | Moderate | Sanction { .. } | LiftSanction { .. } | ResolveReport { .. } | EndCall);

@@ -7,11 +7,9 @@ mod rights;
 
 pub use action::{Action, Impact};
 pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Workspace, peer};
-#[doc(hidden)]
 pub use rights::{Cause, Denials, Right};
 
 use crate::access::RoomAccess;
-pub use crate::compat::authorize::*;
 use crate::refusal::Reason;
 use crate::rest::SanctionKind;
 use crate::{ErrorCode, Role, RoomKind};
@@ -124,8 +122,8 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
     let is_owner = role == Role::Owner && !has_peer;
     let outranks = |other| is_owner || is_moderator && role > other;
     match action {
-        Read | View | Export | Report | Signal | AnnounceDevices | React | RemoveReaction | UseAssistant | Join | CreateRoom => true,
-        Post | Upload | RunCommand | EditDocument | WriteFolder | JoinCall => !is(RoomKind::Workspace),
+        Read | View | Export | Report | Rejoin | AnnounceDevices | React | RemoveReaction | UseAssistant | Join | CreateRoom => true,
+        Post | Signal | Upload | RunCommand | EditDocument | WriteFolder | JoinCall => !is(RoomKind::Workspace),
         MentionAll | PresentStream if is(RoomKind::Channel) => is_moderator,
         MentionAll | PresentStream | Pin | BrowseChannels | CreateChannel => is_member,
         ClickButton => true,

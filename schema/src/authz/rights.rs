@@ -11,7 +11,6 @@ macro_rules! rights {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "RoomRight"))]
         #[serde(rename_all = "snake_case")]
-        #[doc(hidden)]
         pub enum Right { $($variant,)* }
 
         impl Right {
@@ -57,7 +56,7 @@ impl Right {
     pub fn of(action: Action) -> Option<Self> {
         use Action::*;
         Some(match action {
-            Post => Self::Post,
+            Post | Signal => Self::Post,
             MentionAll => Self::MentionAll,
             EditMessage { .. } => Self::Edit,
             DeleteMessage { own: true } | DeleteDocument { own: true } | PurgeVersions { own: true } | DeleteFile { .. } => Self::Delete,
@@ -80,7 +79,7 @@ impl Right {
             DeleteRoom => Self::DeleteRoom,
             // An erasure withdraws reactions in their user's name.
             RemoveReaction => return None,
-            Read | View | Export | Report | Signal | AnnounceDevices | Join | GiveReason | EndCall | Recover => return None,
+            Read | View | Export | Report | AnnounceDevices | Join | Rejoin | GiveReason | EndCall | Recover => return None,
             ReviewModeration | Moderate | LiftSanction { .. } | ResolveReport { .. } => return None,
             CreateRoom | CreateChannel | BrowseChannels | ListAllChannels | ManageInvites | ManageEmoji => return None,
             Administer | ModerateServer | ManageAccount { .. } => return None,
@@ -94,7 +93,6 @@ impl Right {
 
 /// Why an action is refused in a room that may have a type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Cause {
     Denial(Denial),
     RoomType(Right),
@@ -102,7 +100,6 @@ pub enum Cause {
 
 /// What a room's type denies each role. The default denies nothing, like a room without a type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Denials([u32; 4]);
 
 impl Denials {
@@ -112,6 +109,10 @@ impl Denials {
 
     fn denies(self, role: Role, right: Right) -> bool {
         self.0[role as usize] & right.bit() != 0
+    }
+
+    pub fn denies_any_role(self, right: Right) -> bool {
+        self.0.iter().any(|denied| denied & right.bit() != 0)
     }
 
     /// Whether the decision in a channel needs [`Context::workspace`], because a workspace's guest is a guest in every channel.

@@ -23,7 +23,7 @@ impl Event {
                 rewritten: _,
                 encrypted: _,
             })
-            | EventBody::Edit { target: _, text: _ }
+            | EventBody::Edit { target: _, text: _, silent: _ }
             | EventBody::EditCustom { target: _, custom: _ }
             | EventBody::EncryptedEdit { target: _, encrypted: _ } => return None,
             EventBody::Delete { target, reason } => {
@@ -49,16 +49,14 @@ impl Event {
     }
 
     /// Whether this is an API key's edit, which removes the message's earlier text for everybody.
-    #[doc(hidden)]
     pub fn is_redaction(&self) -> bool {
         matches!(self.body, EventBody::Edit { .. }) && self.cmid.is_redaction()
     }
 
     /// The event without the text that `edit` replaces, or `None` if it has no such text. An earlier edit is erased. The message takes the
     /// new text, so that a client is right even before it has the edit, and `rewritten` lets a retry of its post still match it.
-    #[doc(hidden)]
     pub fn superseded_by(&self, edit: &Self) -> Option<Self> {
-        let EventBody::Edit { target, text } = &edit.body else { return None };
+        let EventBody::Edit { target, text, .. } = &edit.body else { return None };
         if let EventBody::Message(message) = &self.body {
             let message = (self.seq == *target).then(|| Message { text: text.clone(), rewritten: true, ..message.clone() })?;
             return Some(Self { body: EventBody::Message(message), ..*self });

@@ -6,7 +6,6 @@ use super::tables::ids;
 use crate::record::Prefix;
 
 impl Prefix {
-    #[doc(hidden)]
     pub const fn fate(self) -> TableFate {
         match self {
             Self::TenantState => ids([Unrelated, IdsRemain, Unrelated], None, "One per workspace"),

@@ -7,7 +7,6 @@ use super::{FallbackRequest, FallbackResponse, PeerMessage, RoomView, Topic};
 use crate::event::Event;
 use crate::id::{RoomId, SlotId, UserId};
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExtraMessage {
@@ -16,7 +15,7 @@ pub enum ExtraMessage {
     /// To the owner of `rooms`: no connection of the sender displays them. It lasts until the sender subscribes again.
     MuteCounts {
         rooms: Vec<RoomId>,
-        /// For each room, the members who are connected to the sender. Release 0.5.0 omits it.
+        /// For each room, the members who are connected to the sender.
         #[serde(default)]
         members: Vec<UserFilter>,
     },
@@ -29,7 +28,6 @@ pub enum ExtraMessage {
 }
 
 /// A Bloom filter of users: it may contain users who were never added, but omits none who were.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct UserFilter(u32);
@@ -48,7 +46,6 @@ impl UserFilter {
 }
 
 /// The response is the [`ExtraResponse`] variant of the same name, or `Unavailable`.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExtraRequest {
@@ -61,7 +58,6 @@ pub enum ExtraRequest {
     Fallback { stream: String, request: FallbackRequest },
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExtraResponse {
@@ -75,7 +71,6 @@ pub enum ExtraResponse {
     Fallback { response: FallbackResponse },
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomJoin {
     pub room: RoomId,
@@ -88,12 +83,11 @@ pub struct RoomJoin {
     /// The client's resume position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<u64>,
-    /// The user's read marker. If the room has later messages, the owner looks up `last_mention`. Release 0.5.0 omits it.
+    /// The user's read marker. If the room has later messages, the owner looks up `last_mention`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub read_ordinal: Option<u64>,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct JoinedRoom {
     /// The room's broadcast head.

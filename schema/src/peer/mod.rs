@@ -12,12 +12,9 @@ mod refused;
 mod rpc;
 pub mod trace;
 
-#[doc(hidden)]
 pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, UserFilter};
-#[doc(hidden)]
 pub use fallback::{FallbackRequest, FallbackResponse};
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
-#[doc(hidden)]
 pub use position::{Position, Topic, TopicChange};
 pub use receipts::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 pub use rpc::{PeerRequest, PeerResponse, RoomRpc};
@@ -27,8 +24,6 @@ use serde::{Deserialize, Serialize};
 use crate::client::Status;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{RoomId, UserId};
-
-pub use crate::compat::aliases::peer::*;
 
 /// A room's summary, without its member list or events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

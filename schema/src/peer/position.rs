@@ -9,7 +9,6 @@ use crate::wire::{from_msgpack, to_msgpack};
 /// A piece of the state that one node, the subscriber, has registered at another. The subscriber can renew each piece separately.
 ///
 /// A recipient cannot decode a `Position` with an unknown topic, so a new variant needs a feature level.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Topic {
@@ -35,7 +34,6 @@ pub enum Topic {
 }
 
 /// A topic, and which side of it a message's sender was on.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TopicChange {
@@ -46,7 +44,6 @@ pub enum TopicChange {
 }
 
 /// Where the sender stands in its stream of one-way messages to the recipient. It travels in `Begin`.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     /// Identifies the sender's process.

@@ -5,8 +5,6 @@ use uuid::Uuid;
 
 use crate::id::{Cmid, RoomId, UserId};
 
-pub use crate::compat::aliases::peer_trace::*;
-
 /// Identifies the message whose trace is wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -88,6 +88,7 @@ pub struct Login {
     pub address: String,
     pub created_at: u64,
     pub last_used: u64,
+    /// A revocation sets it to 0, unless the user has removed the device.
     pub expires_at: u64,
     /// SHA-256 of the valid refresh token.
     #[serde(with = "hash_bytes")]
@@ -99,6 +100,10 @@ pub struct Login {
     /// Kept from the last rotation, because the device may have missed the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<PreviousToken>,
+    /// Whether a sign-in provider vouched for the user, in which case a refresh does not extend `expires_at`. `None` without a refresh
+    /// token, and in a row from before feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from_provider: Option<bool>,
 }
 
 /// The inputs from which the current refresh token was derived.
@@ -115,6 +120,15 @@ pub struct PreviousToken {
 }
 
 impl Login {
+    /// How long the row outlasts `expires_at`. Meanwhile a removed device can learn that it must delete its encryption keys, and one
+    /// whose login has merely expired still collects them.
+    pub const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;
+
+    /// Whether the user has removed the device from another one.
+    pub fn is_removed(&self) -> bool {
+        self.revoked && self.expires_at > 0
+    }
+
     pub fn partition(user: UserId) -> Key {
         Key::new(Table::Logins, &[user.as_bytes()], &[])
     }

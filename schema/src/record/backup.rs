@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Key, Record, Table};
+use crate::UserId;
 
 /// Stores the only record of a type under a name in `Installations`.
 macro_rules! singleton {
@@ -26,6 +27,7 @@ macro_rules! singleton {
 
 singleton!(BackupStatus, b"backup status");
 singleton!(Restored, b"restored");
+singleton!(RestoredAccounts, b"restored accounts");
 singleton!(KnownStorage, b"file storage");
 
 /// When the last backups ended, in Unix milliseconds.
@@ -40,6 +42,18 @@ pub struct BackupStatus {
 pub struct Restored {
     /// An event after this time may have the room and seq of another event, which the backup did not contain.
     pub seqs_reused_after: u64,
+}
+
+/// The accounts in a restored backup that had been erased since. Every node adds them to its erasure ledger before it serves.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestoredAccounts {
+    /// Each user, and when the erasure was requested.
+    pub erased: Vec<(UserId, u64)>,
+}
+
+impl RestoredAccounts {
+    /// More would exceed the size of a row.
+    pub const USERS_MAX: usize = 30_000;
 }
 
 /// The directory or bucket that is known to hold the installation's files.

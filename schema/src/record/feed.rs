@@ -9,7 +9,6 @@ use crate::id::{InstallationId, RoomId, SlotId};
 ///
 /// A room has one row for each set of consumers, so a write never replaces the progress of a consumer that it leaves out. A consumer's
 /// position is the highest of the rows that name it and of its own [`super::FeedCursor`].
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedCursor {
     /// Cursor names, sorted.
@@ -49,7 +48,6 @@ impl Record for SharedCursor {
 ///
 /// That stays true, so it does not matter which of two rows wins. The row is kept with the watermarks, because a copy of the store starts
 /// new journals and must leave out both.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeedHandover {
     /// A restore or a resumption changes the ID, and may reuse block numbers.

@@ -77,6 +77,26 @@ impl Record for FileRecord {
     }
 }
 
+/// Every attachment that a release before 0.7.0 may have stored with its location has had a job scheduled to remove it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LocationBackfill {
+    pub scheduled_at: u64,
+}
+
+impl LocationBackfill {
+    pub fn key_of() -> Key {
+        Key::new(Self::TABLE, &[b"location backfill"], &[])
+    }
+}
+
+impl Record for LocationBackfill {
+    const TABLE: Table = Table::Installations;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of()
+    }
+}
+
 /// One shard of a user's files, with the bytes that each counts towards the quota.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnedFiles {
@@ -106,7 +126,6 @@ impl Record for OwnedFiles {
 }
 
 /// The row of [`OwnedFiles`], with the totals of the shard's pages. Pages exist from feature level 4.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnedShard {
     pub user: UserId,
@@ -133,11 +152,9 @@ impl Record for OwnedShard {
 }
 
 /// A page's number and revision, the number of its files, and their bytes.
-#[doc(hidden)]
 pub type PageTotal = (u8, u64, usize, u64);
 
 /// Files that did not fit in their shard's own row.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OwnedPage {
     pub user: UserId,

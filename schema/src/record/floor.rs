@@ -62,7 +62,8 @@ pub struct DroppedEvents {
     pub ordinal: u64,
     /// One for each event.
     pub codes: Vec<u64>,
-    /// The seq and time of each kept event and of the last one, ascending. Other events are dated just before the next of these.
+    /// The seq and time of each kept event and of the last one, ascending, and of the first one if events share a time. Other events are
+    /// dated just before the next of these, but not before the previous one.
     pub times: Vec<(u64, u64)>,
     /// By seq: the ids that an import needs to recognise its messages, and the authors of deletions other than expiry.
     pub identities: Vec<(u64, Cmid, Option<UserId>)>,
@@ -87,6 +88,7 @@ impl DroppedEvents {
         self.times.retain(|(seq, _)| *seq < first);
         self.identities.retain(|(seq, ..)| *seq < first);
         let mut ordinal = self.ordinal + self.codes.iter().filter(|code| is_message(**code)).count() as u64;
+        let has_equal_times = events.windows(2).any(|pair| pair[0].at == pair[1].at);
         for (index, event) in events.iter().enumerate() {
             self.codes.push(match &event.body {
                 body if body.outlives_floor() => KEPT,
@@ -96,7 +98,7 @@ impl DroppedEvents {
                 _ => OTHER,
             });
             ordinal = event.ordinal;
-            if event.body.outlives_floor() || index + 1 == events.len() {
+            if event.body.outlives_floor() || index + 1 == events.len() || (index == 0 && has_equal_times) {
                 self.times.push((event.seq, event.at));
             }
             self.identities.extend(identity(event));
@@ -122,8 +124,9 @@ impl DroppedEvents {
     }
 
     fn placeholder(&self, seq: u64, ordinal: u64, code: u64) -> Event {
-        let next_time = self.times.get(self.times.partition_point(|(other, _)| *other < seq));
-        let at = next_time.map_or(0, |(other, at)| at.saturating_sub(other - seq));
+        let (earlier, later) = self.times.split_at(self.times.partition_point(|(other, _)| *other < seq));
+        let previous_at = earlier.last().map_or(0, |(_, at)| *at);
+        let at = later.first().map_or(0, |(other, at)| at.saturating_sub(other - seq).max(previous_at).min(*at));
         let identity = self.identities.binary_search_by_key(&seq, |(other, ..)| *other).ok().map(|index| self.identities[index]);
         let (_, cmid, user) = identity.unwrap_or((seq, Cmid(Uuid::from_u128(seq.into())), None));
         let body = match code.checked_sub(KEPT) {
@@ -217,5 +220,20 @@ impl Record for FloorBackfill {
     codec!();
     fn key(&self) -> Key {
         Key::new(Self::TABLE, &[b"backfill"], &[])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn placeholders_of_events_with_equal_times_keep_that_time() {
+        let room = RoomId::default();
+        let event = |seq| Event { room, seq, ordinal: 0, at: 500, user: UserId::SYSTEM, cmid: Cmid::default(), body: EventBody::Erased };
+        let mut dropped = DroppedEvents { room, ..DroppedEvents::default() };
+        dropped.append(&[1, 2, 3].map(event).map(Arc::new));
+        let times: Vec<u64> = dropped.placeholders().filter_map(|(_, event)| Some(event?.at)).collect();
+        assert_eq!(times, [500; 3]);
     }
 }

@@ -28,7 +28,7 @@ pub enum Issuer {
 #[serde(rename_all = "snake_case")]
 pub enum Ceiling {
     Chat,
-    /// Delete the account.
+    /// Delete the account, its key backup or its encryption identity.
     Erase,
     /// Add ways to sign in, and act as an administrator.
     Full,

@@ -73,7 +73,6 @@ pub struct WebhookCoverage {
 pub type StoredWebhook = Extended<WebhookRecord, WebhookCoverage>;
 
 /// All later fields of [`WebhookRecord`], including those of [`WebhookCoverage`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WebhookExtra {
     /// When the webhook starts in each of these rooms, in Unix milliseconds.
@@ -89,7 +88,6 @@ pub struct WebhookExtra {
     pub batch: bool,
 }
 
-#[doc(hidden)]
 pub type FullWebhookRecord = Extended<WebhookRecord, WebhookExtra>;
 
 /// Marks an account as a bot.
@@ -240,7 +238,6 @@ impl Record for RoomAppData {
 }
 
 /// The later fields of [`RoomAppData`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomExtra {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -252,7 +249,6 @@ pub struct RoomExtra {
     pub room_types: Vec<RoomType>,
 }
 
-#[doc(hidden)]
 pub type StoredRoomData = Extended<RoomAppData, RoomExtra>;
 
 impl RoomExtra {

@@ -60,7 +60,6 @@ impl Record for SectionsRow {
 }
 
 /// Extends [`SectionsRow`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SectionsExtra {
     /// The rooms that the user has hidden from the inbox. Each is hidden until its ordinal exceeds this one.
@@ -68,5 +67,4 @@ pub struct SectionsExtra {
     pub hidden: Vec<(RoomId, u64)>,
 }
 
-#[doc(hidden)]
 pub type StoredSections = super::Extended<SectionsRow, SectionsExtra>;

@@ -80,7 +80,6 @@ impl Record for RoomHead {
 }
 
 /// The later fields of [`RoomHead`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomHeadExtra {
     /// The original time of the latest event, if that is an imported message.
@@ -88,7 +87,6 @@ pub struct RoomHeadExtra {
     pub sent_at: Option<u64>,
 }
 
-#[doc(hidden)]
 pub type StoredRoomHead = super::Extended<RoomHead, RoomHeadExtra>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

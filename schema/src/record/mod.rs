@@ -59,16 +59,14 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::wire::{DecodeError, from_msgpack, to_msgpack};
 
-pub use crate::compat::aliases::record::*;
 pub use account::{Credential, DisabledAccount, Invite, Login, PreviousToken, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
-pub use backup::{BackupStatus, KnownStorage, Restored};
+pub use backup::{BackupStatus, KnownStorage, Restored, RestoredAccounts};
 pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;
 pub use extended::Extended;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
-#[doc(hidden)]
 pub use feed::{FeedHandover, SharedCursor};
 pub use files::*;
 pub use floor::{DroppedEvents, DroppedRequests, FloorBackfill, RoomFloor};
@@ -85,29 +83,23 @@ pub use later::*;
 pub use member::{
     Channel, ChannelName, LastRemoval, MemberRow, RoomAccessRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
 };
-#[doc(hidden)]
 pub use member::{RoomHeadExtra, StoredRoomHead};
 pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;
-#[doc(hidden)]
 pub use prefix::Prefix;
 pub use privacy::*;
 pub use profile::{
     DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, StatusExpiry, StoredUserSettings, UserIndexState, UserSettings,
     UserTerm,
 };
-#[doc(hidden)]
 pub use recovery::*;
 pub use rules::*;
 pub use search::*;
-#[doc(hidden)]
 pub use session::ReceiptPosition;
 pub use session::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
-#[doc(hidden)]
 pub use summary::RoomSummary;
 pub use tenant::*;
-#[doc(hidden)]
 pub use viewer_settings::ViewerSettingsRow;
 
 /// How a table's rows are written. Each table has one mode, so plain and conditional writes never mix.

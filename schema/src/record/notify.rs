@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::{Key, Prefix, Record, Table};
-use crate::id::{LoginId, RoomId, UserId};
+use crate::id::{IntegrationId, LoginId, RoomId, UserId};
 use crate::rest::{ActivityKind, NotifyPreferences, NotifyReason, PushDelivery, PushProvider};
 
 /// The width of the time buckets of the inbox and of outcomes. It is part of the stored format.
@@ -31,15 +31,24 @@ pub struct NotifyAccount {
 }
 
 /// The fields that a [`NotifyAccount`] row has gained since release 0.4.0.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotifyAccountExtra {
     /// The IDs of the devices whose apps display their pushes themselves.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub data_only: BTreeSet<String>,
+    /// One entry for each device that subscribed with a token from an API key. Written from feature level 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub issuers: Vec<PushIssuer>,
 }
 
-#[doc(hidden)]
+/// The API key that issued the token with which a device last subscribed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PushIssuer {
+    /// The ID of a [`PushDevice`].
+    pub device: String,
+    pub key: IntegrationId,
+}
+
 pub type StoredNotifyAccount = super::Extended<NotifyAccount, NotifyAccountExtra>;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,7 +117,6 @@ impl Record for EmailOwner {
 /// A user's claim to a push address. The latest claim wins, and the others are removed with their subscriptions.
 ///
 /// Each user has a row of their own, because a deletion is unconditional and must not remove a concurrent claim.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushClaim {
     /// The SHA-256 of the address.
@@ -132,7 +140,6 @@ impl Record for PushClaim {
 }
 
 /// Every subscription that an earlier release stored has its [`PushClaim`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushBackfill {
     pub finished_at: u64,
@@ -263,6 +270,9 @@ pub struct InboxRow {
     pub actor: UserId,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub emoji: Option<String>,
+    /// The seq of the event that caused the entry. Absent before `Capability::SafeDefaults`, when `at` identified that event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<u64>,
 }
 
 impl InboxRow {
@@ -275,7 +285,8 @@ impl Record for InboxRow {
     const TABLE: Table = Table::NotifyInbox;
     codec!();
     fn key(&self) -> Key {
-        let sort = [&self.at.to_be_bytes()[..], self.room.as_bytes()].concat();
+        let mut sort = [&self.at.to_be_bytes()[..], self.room.as_bytes()].concat();
+        sort.extend(self.event.into_iter().flat_map(u64::to_be_bytes));
         Key { sort: sort.into(), ..Self::partition(self.user, self.at / NOTIFY_WEEK_MS) }
     }
 }

@@ -2,7 +2,6 @@
 
 use super::{Key, Table};
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prefix {
     TenantState,

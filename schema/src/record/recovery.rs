@@ -8,7 +8,6 @@ use crate::id::ScheduledId;
 use crate::rest::{CredentialChange, LinkedIdentity};
 
 /// A row of its own, so that an older node cannot lift a suspension by rewriting another.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct AccountRecovery {
@@ -43,7 +42,6 @@ impl Record for AccountRecovery {
 }
 
 /// Extends [`ManagedAccount`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedAccountExtra {
     /// The identity that created the account, even if it was unlinked since.
@@ -56,7 +54,6 @@ pub struct ManagedAccountExtra {
     pub is_claimed: bool,
 }
 
-#[doc(hidden)]
 pub type StoredIdentities = Extended<ManagedAccount, ManagedAccountExtra>;
 
 impl ManagedAccountExtra {
@@ -66,14 +63,12 @@ impl ManagedAccountExtra {
 }
 
 /// Extends [`ScheduledRow`].
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScheduledExtra {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub grants: Vec<(ScheduledId, Grant)>,
 }
 
-#[doc(hidden)]
 pub type StoredScheduled = Extended<ScheduledRow, ScheduledExtra>;
 
 impl ScheduledExtra {

@@ -54,7 +54,6 @@ impl Record for Receipt {
 }
 
 /// How far a member has read or received a room. The stamp is `seq`. Each position has a row, so that a writer need not know the other.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReceiptPosition {
     pub room: RoomId,

@@ -51,7 +51,6 @@ impl Record for TenantEntry {
 }
 
 /// Extends the [`TenantEntry`] of a user.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TenantEntryExtra {
     /// The user does not join the tenant's workspace.
@@ -60,7 +59,6 @@ pub struct TenantEntryExtra {
 }
 
 /// What a tenant's operator has decided for all of it.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TenantState {
     pub workspace: RoomId,

@@ -81,7 +81,7 @@ request_bodies! {
 response_bodies! {
     /// `GET /v1/server`
     ServerInfo {
-        /// No administrator exists yet; the next account to sign up becomes one.
+        /// The server awaits its first administrator, who signs up with the code of the set-up link in its log.
         setup_required: bool,
         signup: SignUpMode,
         directory: DirectoryScope,

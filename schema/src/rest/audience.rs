@@ -9,7 +9,6 @@ use crate::server::UserStatus;
 
 request_bodies! {
     /// Reactions that are shown and never stored.
-    #[doc(hidden)]
     FloatingReactions {
         /// How often each emoji was sent. At most 16 emoji.
         counts: BTreeMap<String, u32>,
@@ -31,7 +30,6 @@ response_bodies! {
         expires_at: u64,
     }
     /// The number of connections that view a room, on all nodes.
-    #[doc(hidden)]
     ViewerCount { count: u32 }
     /// A page of the members who are not offline, ordered by user id. It can be short or empty and still have a `cursor`.
     OnlineMembers {
@@ -42,7 +40,6 @@ response_bodies! {
 }
 
 /// A room's policy for viewers, with its budget and what it shows them. Viewers can read the room's whole history.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]

@@ -62,6 +62,9 @@ request_bodies! {
         /// Whether to replace a different identity.
         #[serde(default)]
         replace: bool,
+        /// Needed with `replace`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        proof: Option<super::Reauthentication>,
     }
     /// `POST /v1/keys/signatures`
     UploadSignature {
@@ -78,6 +81,9 @@ request_bodies! {
         auth_data: String,
         /// The private cross-signing keys, encrypted.
         secrets: String,
+        /// Needed if there is a backup already.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        proof: Option<super::Reauthentication>,
     }
     /// `POST /v1/keys/backup/{version}/entries`
     AppendKeyBackup {

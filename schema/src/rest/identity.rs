@@ -60,10 +60,8 @@ request_bodies! {
         label: String,
     }
     /// `POST /v1/auth/claim/preview`
-    #[doc(hidden)]
     PreviewClaim { code: String }
     /// `POST /v1/auth/claim`: send either `grant` or `token`.
-    #[doc(hidden)]
     ClaimAccount {
         /// The code of a claim link.
         code: String,
@@ -98,7 +96,6 @@ response_bodies! {
     /// Store `state` and `verifier`, then open `url`. Accept the redirect only if it carries the same `state`.
     OidcFlow { url: String, state: String, verifier: String }
     /// The imported account that a claim link opens.
-    #[doc(hidden)]
     ClaimPreview { name: String, display: String }
     /// An identity at another system that signs in to an account.
     LinkedIdentity { issuer: String, subject: String }

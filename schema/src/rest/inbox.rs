@@ -48,9 +48,25 @@ response_bodies! {
     UnreadCount {
         room: RoomId,
         head: u64,
+        /// 1,000 means 1,000 or more.
         unread: u64,
-        /// The seqs of the own and deleted messages that `unread` leaves out. With them, a client can keep the count current.
+        /// The seqs of the newest messages that `unread` leaves out, at most 1,000. With them, a client can keep the count current.
         uncounted: Vec<u64>,
+        /// Present if `uncounted` does not reach back to the read marker, or the room is marked as unread.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        older: Option<OlderUnread>,
+        /// The node has not read all of a long history yet, so `unread` may be too low. A repeated request gets further.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        partial: bool,
+    }
+    /// The part of an unread count that lies before the messages that `uncounted` covers.
+    OlderUnread {
+        /// The last seq of that part.
+        through: u64,
+        /// The room's ordinal at `through`.
+        ordinal: u64,
+        /// The seqs of that part's messages that the count includes.
+        unread: Vec<u64>,
     }
     /// A page of finished messages, oldest first. Deleted and expired messages are left out.
     Transcript {
@@ -109,7 +125,6 @@ response_bodies! {
 
 response_bodies! {
     /// A page of a user's rooms, the most recently active first.
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "InboxPage"))]
     FullInboxPage {
         rooms: Vec<FullInboxRoom>,
@@ -118,7 +133,6 @@ response_bodies! {
         cursor: Option<String>,
     }
     /// A room's state, with what a conversation list shows.
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "InboxRoom"))]
     FullInboxRoom {
         #[serde(flatten)]
@@ -131,7 +145,6 @@ response_bodies! {
 
 request_bodies! {
     /// Replaces all of a room's labels.
-    #[doc(hidden)]
     RoomLabels {
         /// Each has 1 to 64 bytes, without commas or white space.
         #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 16)))]

@@ -9,7 +9,6 @@ mod webhooks;
 
 pub use bots::*;
 pub use manage::*;
-#[doc(hidden)]
 pub use message_batch::*;
 pub use server_api::*;
 pub use streams::*;

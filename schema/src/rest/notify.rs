@@ -27,7 +27,7 @@ choices! {
     NotifyReason {
         Mention, ChannelMention, Reply, Keyword, AllMessages,
         OwnMessage, Imported, Deleted, NoAccess, Blocked, Muted, LevelNothing, NotMentioned, NotFollowing, NoDevice, AlreadyRead,
-        DoNotDisturb, QuietHours, Active, Expired, NotSubscribed,
+        DoNotDisturb, QuietHours, Active, Expired, NotSubscribed, Silent,
     }
     /// The state of a push to one device. `removed`: the push service no longer knows the device.
     PushStatus { Sending, Retrying, Sent, Failed, Removed }
@@ -108,7 +108,6 @@ request_bodies! {
 }
 
 /// A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "CreatePushSubscription"))]
 #[serde(deny_unknown_fields)]
@@ -151,7 +150,6 @@ response_bodies! {
     /// A user's push subscriptions.
     PushSubscriptions { subscriptions: Vec<PushSubscriptionInfo> }
     /// A device that receives pushes. Its address and keys are never returned.
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "PushSubscriptionInfo"))]
     FullPushSubscriptionInfo {
         #[serde(flatten)]
@@ -160,7 +158,6 @@ response_bodies! {
         data_only: bool,
     }
     /// A user's push subscriptions.
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "PushSubscriptions"))]
     FullPushSubscriptions { subscriptions: Vec<FullPushSubscriptionInfo> }
     /// A daily period without pushes. It can cross midnight.

@@ -53,7 +53,6 @@ request_bodies! {
         disappear_after_s: Option<u32>,
     }
     /// `PATCH /v1/server/tenants/{room}`
-    #[doc(hidden)]
     UpdateTenant {
         /// `true` suspends the tenant, and `false` resumes it.
         suspended: bool,
@@ -103,7 +102,6 @@ response_bodies! {
         erased: Vec<String>,
     }
     /// Whether a tenant is suspended or erased.
-    #[doc(hidden)]
     TenantStatus {
         workspace: RoomId,
         /// Also `true` once the workspace is deleted or the erasure is requested.
@@ -112,7 +110,6 @@ response_bodies! {
         erasure: Option<TenantErasure>,
     }
     /// The progress of a tenant's erasure. It is complete when `finished_at` is set.
-    #[doc(hidden)]
     TenantErasure {
         /// Unix time in milliseconds.
         requested_at: u64,

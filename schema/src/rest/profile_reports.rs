@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::ReportCategory;
 
 /// `POST /v1/users/{user}/report` and `POST /v1/me/requests/{room}/report`
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -17,7 +16,6 @@ pub struct ReportUser {
 }
 
 /// `POST /v1/moderation/{scope}/profiles/{user}/clear`
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]

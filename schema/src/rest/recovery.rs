@@ -11,7 +11,6 @@ use crate::UserId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum CredentialKind {
     Identity,
     Email,
@@ -23,7 +22,6 @@ pub enum CredentialKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum CredentialChangeKind {
     PasswordChanged,
     PasswordReset,
@@ -41,7 +39,6 @@ pub enum CredentialChangeKind {
 
 response_bodies! {
     /// A linked identity, the verified address, a waiting scheduled message or a finished export.
-    #[doc(hidden)]
     AccountCredential {
         id: String,
         kind: CredentialKind,
@@ -56,10 +53,8 @@ response_bodies! {
         suspended: bool,
     }
     /// `at` is Unix time in milliseconds.
-    #[doc(hidden)]
     CredentialChange { kind: CredentialChangeKind, at: u64 }
     /// `GET /v1/me/credentials`
-    #[doc(hidden)]
     AccountCredentials {
         credentials: Vec<AccountCredential>,
         /// The active API keys that the user created. They are never suspended, and only administrators see them.
@@ -71,7 +66,6 @@ response_bodies! {
     }
     /// `GET /v1/admin/api-keys`
     #[cfg_attr(feature = "generate", schemars(rename = "ApiKeys"))]
-    #[doc(hidden)]
     AttributedApiKeys {
         #[serde(flatten)]
         list: ApiKeys,

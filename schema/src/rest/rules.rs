@@ -16,7 +16,7 @@ pub struct ServerSettings {
     /// Whether users must set up a second factor before they can sign in with a password.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub require_two_factor: bool,
-    /// Who may create an account. Absent means `open`.
+    /// Who may create an account. A current server always sends it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signup: Option<SignUpMode>,
     /// `auth.signup` restricts sign-up in the configuration, so `signup` has that value and cannot be changed.

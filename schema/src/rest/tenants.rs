@@ -25,7 +25,6 @@ pub struct NewApiKey {
 // It repeats the released `UpsertUser`, because a flattened struct cannot refuse unknown fields.
 
 /// `POST /v1/server/users`: omitted fields keep their values.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "UpsertUser"))]
 #[serde(deny_unknown_fields)]
@@ -57,7 +56,6 @@ pub struct UserUpsert {
 // It repeats the released `IssueToken` for the same reason.
 
 /// A request for a user's or bot's tokens.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "IssueToken"))]
 #[serde(deny_unknown_fields)]

@@ -4,7 +4,6 @@ use crate::authz::Action;
 use crate::rest::ApiScope;
 
 /// A route's callers, and the action that they perform. A user is also one as whom an API key acts.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// Anybody. The request may carry a credential of its own, such as a password or a signed link.

@@ -59,7 +59,7 @@ macro_rules! with_audience_routes {
             operation("createViewerToken", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Issue a token to view one room")
             .request::<CreateViewerToken>().response::<ViewerToken>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope. The token only reads, and only while the room's `viewers` is not \
-                `closed`. A subscription can outlast the token's expiry, but not the revocation of the key.");
+                `closed`. Its connection closes when the token expires, unless the client renews it, or when the key is revoked.");
     } };
 }
 

@@ -20,7 +20,7 @@ macro_rules! with_e2ee_routes {
         put "/v1/keys/devices/{device}" => e2ee::devices::register,
             operation("registerKeyDevice", "keys", Rate::Event, Access::User, "Publish a device's keys")
             .request::<RegisterKeyDevice>().errors(&[IdConflict, QuotaExceeded])
-            .description("`device` is a UUID that the client chooses. The device is removed when the caller's login ends.");
+            .description("`device` is a UUID that the client chooses. The device is removed when the caller's login is revoked, or 30 days after it expires.");
         delete "/v1/keys/devices/{device}" => e2ee::devices::remove,
             operation("removeKeyDevice", "keys", Rate::Write, Access::User, "Remove a device's keys and inbox");
         post "/v1/keys/devices/{device}/one-time-keys" => e2ee::devices::upload,
@@ -42,7 +42,8 @@ macro_rules! with_e2ee_routes {
             .request::<SendToDevices>().response::<SentToDevices>().errors(&[NotFound]);
         put "/v1/keys/identity" => e2ee::exchange::put_identity,
             operation("putKeyIdentity", "keys", Rate::Event, Access::User, "Publish cross-signing keys")
-            .request::<PutKeyIdentity>().errors(&[IdConflict]).description("Replacing an identity also deletes the key backup.");
+            .request::<PutKeyIdentity>().errors(&[IdConflict, Forbidden, ReauthenticationRequired, WrongPassword, TotpRequired, WrongCode])
+            .description("Replacing an identity also deletes the key backup, and needs the same proof as deleting the account.");
         post "/v1/keys/signatures" => e2ee::exchange::sign,
             operation("uploadSignature", "keys", Rate::Event, Access::User, "Add signatures to a key")
             .request::<UploadSignature>().errors(&[NotFound, Forbidden, IdConflict, QuotaExceeded]);
@@ -50,9 +51,13 @@ macro_rules! with_e2ee_routes {
         get "/v1/keys/backup" => e2ee::backup::show, operation("keyBackup", "keys", Rate::Read, Access::User, "Get the current key backup")
             .response::<CurrentKeyBackup>();
         put "/v1/keys/backup" => e2ee::backup::create, operation("createKeyBackup", "keys", Rate::Event, Access::User, "Start a key backup")
-            .request::<CreateKeyBackup>().response::<KeyBackup>().description("Deletes the previous backup.");
+            .request::<CreateKeyBackup>().response::<KeyBackup>()
+            .errors(&[IdConflict, Forbidden, ReauthenticationRequired, WrongPassword, TotpRequired, WrongCode])
+            .description("Deletes the previous backup, which needs the same proof as deleting the account.");
         delete "/v1/keys/backup" => e2ee::backup::delete,
-            operation("deleteKeyBackup", "keys", Rate::Write, Access::User, "Delete the key backup");
+            operation("deleteKeyBackup", "keys", Rate::Write, Access::User, "Delete the key backup")
+            .request::<Reauthentication>().errors(&[Forbidden, ReauthenticationRequired, WrongPassword, TotpRequired, WrongCode])
+            .description("Needs the same proof as deleting the account.");
         post "/v1/keys/backup/{version}/entries" => e2ee::backup::append,
             operation("appendKeyBackup", "keys", Rate::Write, Access::User, "Add room keys to the backup")
             .request::<AppendKeyBackup>().errors(&[NotFound, QuotaExceeded]);

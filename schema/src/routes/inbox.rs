@@ -48,7 +48,7 @@ has no `cursor`.");
                     optional("timeline", "boolean", "Also leave out replies that were sent only to a thread, except in direct rooms."),
                 ])
                 .response::<UnreadCounts>()
-                .description("A room whose newer messages are all your own or deleted is listed with `unread` 0.");
+                .description("A room whose newer messages are all your own, deleted, silent or imported is listed with `unread` 0.");
             get "/v1/rooms/{room}/transcript" => inbox::transcript,
             operation("transcript", "messages", Rate::Read, Access::Delegated(Action::Read), "Get a page of finished messages")
                 .query(TRANSCRIPT_QUERY).response::<Transcript>().errors(&[NotFound])

@@ -150,8 +150,9 @@ macro_rules! with_integration_routes {
         post "/v1/server/messages/batch" => integration::message_batch::post,
             operation("postBatch", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post up to 1,000 messages")
             .headers(&["Idempotency-Key"]).request::<FullMessageBatch>().response::<BatchResults>().errors(&[Forbidden, NotFound])
-            .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Without \
-                `ordered`, each succeeds or fails on its own. The audit log records a batch that imports messages with `origin`.");
+            .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Unless the \
+                batch is `ordered`, each succeeds or fails on its own. A batch that imports messages with `origin` is ordered by default, \
+                and the audit log records it.");
         post "/v1/server/rooms/{room}/users/{user}/files" => integration::files::upload,
             operation("serverUploadFile", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Upload a file for a message of a batch")
             .query(&[required("name", "string", "The file name.")])

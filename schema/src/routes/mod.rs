@@ -33,7 +33,6 @@ mod transfer;
 
 use std::sync::LazyLock;
 
-#[doc(hidden)]
 pub use access::Access;
 pub use body::{Body, BodyType};
 pub use rate::Rate;
@@ -180,7 +179,6 @@ const fn operation(name: &'static str, tag: &'static str, rate: Rate, access: Ac
 }
 
 impl Route {
-    #[doc(hidden)]
     pub fn access(&self) -> Access {
         self.access
     }

@@ -34,8 +34,8 @@ macro_rules! with_routes {
         post "/v1/auth/signup" => auth::sign_up,
             operation("signUp", "sign-in", Rate::Public, Access::Public, "Create an account and sign in")
             .headers(&["HubbubClient"]).request::<SignUp>().response::<Tokens>().errors(&[NameTaken, TotpSetupRequired, Forbidden, ReadOnly])
-            .description("The first account becomes the administrator, unless an issuer or API key exists. \
-                If sign-up is by invitation, `invite` must be a valid code. \
+            .description("If sign-up is by invitation, `invite` must be a valid code. \
+                The code of a new server's set-up link creates its administrator, under any policy. \
                 The code of a workspace link also joins that workspace; accept the link afterwards to confirm the join. \
                 The refresh token is set as a cookie, or returned in the body with `Hubbub-Client: native`.");
         post "/v1/auth/login" => auth::log_in, operation("logIn", "sign-in", Rate::Public, Access::Public, "Sign in on a device")

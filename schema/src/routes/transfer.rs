@@ -21,7 +21,8 @@ macro_rules! with_transfer_routes {
                     optional("map", "string", "`author=username` pairs, one per line."),
                     optional("dry_run", "boolean", "Count only; write nothing."),
                     optional("fetch_files", "boolean", "Download files that the export only links to."),
-                    optional("private", "boolean", "Make all new channels private."),
+                    optional("private", "boolean", "Make all new channels private. It takes precedence over `public`."),
+                    optional("public", "boolean", "Make new channels public if the export does not say who could read them."),
                     optional("skip_bad", "boolean", "Skip invalid entries instead of stopping."),
                 ])
                 .description("The body is the file. The response is one JSON progress report per line; the last has `done`, and `error` \

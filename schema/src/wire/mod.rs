@@ -11,7 +11,6 @@ use std::cell::Cell;
 use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
 
-pub use crate::compat::aliases::wire::*;
 pub use json::{from_json, to_json};
 pub use msgpack::{from_msgpack, to_msgpack};
 pub use page::page_envelope;

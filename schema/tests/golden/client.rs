@@ -62,6 +62,8 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
             id, room: None, name: Some("match-42".into()), token: Some("viewer".into()), after: Some(after),
         }),
         Unsubscribe "unsubscribe" => ClientEvent::Unsubscribe(Unsubscribe { id, room }),
+        Renew "renew" => ClientEvent::Renew(Renew { id, token: "access".into(), room: None }),
+        Renew "renew_viewer" => ClientEvent::Renew(Renew { id, token: "viewer".into(), room: Some(room) }),
         Show "show" => ClientEvent::Show(Show { rooms: vec![room, workspace()] }),
         Show "show_nothing" => ClientEvent::Show(Show { rooms: vec![] }),
         Messages "messages" => ClientEvent::Messages(Messages { id, room, before: None, limit: None }),

@@ -35,7 +35,7 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
             origin: Some(Origin { at: AT, thread: Some("T1".into()) }),
             ..Default::default()
         }),
-        Edit "edit" => EventBody::Edit { target: 3, text: TEXT.into() },
+        Edit "edit" => EventBody::Edit { target: 3, text: TEXT.into(), silent: false },
         Delete "delete" => EventBody::Delete { target: 3, reason: None },
         Delete "delete_reason" => EventBody::Delete { target: 3, reason: Some("spam".into()) },
         React "react" => EventBody::React { target: 3, emoji: "👍".into(), on: true },
@@ -78,6 +78,7 @@ fn events_match_the_golden_files() {
     // Not among `bodies`, from which the golden block and fold are built.
     let custom = schema::wire::from_json(br#"{"loot":7}"#).ok();
     samples.push(("message_silent", EventBody::Message(Message { custom, ..Message::default() }.with_silent(true))));
+    samples.push(("edit_silent", EventBody::Edit { target: 3, text: TEXT.into(), silent: true }));
     for (name, body) in &samples {
         files::check("event", name, &event(7, 4, body.clone()));
     }

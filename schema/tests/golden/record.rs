@@ -54,7 +54,7 @@ fn history() {
     let message = EventBody::Message(schema::event::Message { text: TEXT.into(), reply: Some(1), origin: None, ..Default::default() });
     check("history_row", &HistoryRow(event(4097, 4000, message)));
     check("history_row_erased", &HistoryRow(event(4096, 4000, EventBody::Erased)));
-    check("annotation_edit", &Annotation(event(9, 4, EventBody::Edit { target: 3, text: TEXT.into() })));
+    check("annotation_edit", &Annotation(event(9, 4, EventBody::Edit { target: 3, text: TEXT.into(), silent: false })));
     check("annotation_delete", &Annotation(event(9, 4, EventBody::Delete { target: 3, reason: Some("spam".into()) })));
     check("annotation_react", &Annotation(event(9, 4, EventBody::React { target: 3, emoji: "👍".into(), on: true })));
     check("annotation_pin", &Annotation(event(9, 4, EventBody::Pin { target: 3, on: true })));
@@ -97,6 +97,8 @@ fn rooms_and_metadata() {
     check("backup_hold", &BackupHold { until: AT });
     check("backup_status", &BackupStatus { succeeded_at: Some(AT), failed_at: None });
     check("restored", &Restored { seqs_reused_after: AT });
+    check("restored_accounts", &RestoredAccounts { erased: vec![(ann(), AT)] });
+    check("location_backfill", &LocationBackfill { scheduled_at: AT });
     check("known_storage", &KnownStorage { identity: room.0 });
     check("watermark", &Watermark { slot, block: 1 << 40 });
     check("installation", &Installation { id: installation(), created_at: AT, slots: 256 });
@@ -130,26 +132,27 @@ fn users() {
             rotation: 3,
             revoked: true,
             previous: None,
+            from_provider: None,
         },
     );
     let previous = Some(PreviousToken { token_hash: [0xcd; 32], salt: [0xef; 32], at: AT });
-    check(
-        "login_rotated",
-        &Login {
-            user,
-            id: login(),
-            device: device(),
-            label: String::new(),
-            address: "192.0.2.7".into(),
-            created_at: AT,
-            last_used: AT,
-            expires_at: AT,
-            token_hash: [0xab; 32],
-            rotation: 1,
-            revoked: false,
-            previous,
-        },
-    );
+    let rotated = Login {
+        user,
+        id: login(),
+        device: device(),
+        label: String::new(),
+        address: "192.0.2.7".into(),
+        created_at: AT,
+        last_used: AT,
+        expires_at: AT,
+        token_hash: [0xab; 32],
+        rotation: 1,
+        revoked: false,
+        previous,
+        from_provider: None,
+    };
+    check("login_rotated", &rotated);
+    check("login_from_provider", &Login { from_provider: Some(true), ..rotated });
     let (id, code_hash, note, made_by) = (schema::InviteId::from_bytes([0xab; 16]), [0xab; 32], "for Bob".into(), Some(ann()));
     check("invite", &Invite { id, code_hash, note, made_by, created_at: AT, expires_at: AT + 1, uses: 1, uses_max: 2 });
     check("disabled", &DisabledAccount { user, since: AT });
@@ -160,7 +163,7 @@ fn users() {
 fn features() {
     let (slot, id) = (SlotId(255), schema::JobId(cmid().0));
     check("room_tombstone", &RoomTombstone { room: room(), at: AT });
-    check("stored_level", &StoredLevel { level: schema::level::FeatureLevel::WORKSPACES });
+    check("stored_level", &StoredLevel { level: schema::level::FeatureLevel(1) });
     check("feed_cursor", &FeedCursor { consumer: "search".into(), slot, room: room(), seq: 41 });
     let consumers = vec!["audit".to_owned(), "search".to_owned()];
     check("shared_cursor", &SharedCursor { consumers: consumers.clone(), slot, room: room(), seq: 41 });

@@ -55,7 +55,7 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         event(seq, seq, EventBody::Message(schema::event::Message { text: TEXT.into(), reply: None, origin: None, ..Default::default() }))
     };
     let reaction = |seq, emoji: &str| event(seq, 7, EventBody::React { target: 7, emoji: emoji.into(), on: true });
-    let edit = event(9, 8, EventBody::Edit { target: 7, text: "mended".into() });
+    let edit = event(9, 8, EventBody::Edit { target: 7, text: "mended".into(), silent: false });
     let mark = ReadMark { user: ann(), seq: 41, delivered: 41, ordinal: 30, unread_from: Some(3) };
     let delivered = ReadMark { user: bob(), seq: 0, delivered: 40, ordinal: 0, unread_from: None };
     let authors = || vec![Author { user: ann(), name: "Ann B.".into() }];
@@ -118,6 +118,8 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Subscribed "subscribed_skipped" => subscribed(SubscriptionStart::Skipped, vec![]),
         Unsubscribed "unsubscribed" => ServerEvent::Unsubscribed(Unsubscribed { room, reason: UnsubscribeReason::Closed }),
         Unsubscribed "unsubscribed_banned" => ServerEvent::Unsubscribed(Unsubscribed { room, reason: UnsubscribeReason::Banned }),
+        TokenExpiring "token_expiring" => ServerEvent::TokenExpiring(TokenExpiring { expires_in_ms: 90_000, room: None }),
+        TokenExpiring "token_expiring_viewer" => ServerEvent::TokenExpiring(TokenExpiring { expires_in_ms: 90_000, room: Some(room) }),
         Authors "authors" => ServerEvent::Authors(Authors { room, authors: authors() }),
         Viewers "viewers" => ServerEvent::Viewers(Viewers { room, count: 15_000 }),
         Messages "messages" => ServerEvent::Messages(MessagePage {

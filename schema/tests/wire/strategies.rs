@@ -89,7 +89,7 @@ fn body() -> BoxedStrategy<EventBody> {
     prop_oneof![
         (kind(), settings(), vec(member, 0..20)).prop_map(|(kind, settings, members)| EventBody::Created { kind, settings, members }),
         message.prop_map(EventBody::Message),
-        (number(), text()).prop_map(|(target, text)| EventBody::Edit { target, text }),
+        (number(), text()).prop_map(|(target, text)| EventBody::Edit { target, text, silent: false }),
         (number(), option::of(text())).prop_map(|(target, reason)| EventBody::Delete { target, reason }),
         (number(), text(), any::<bool>()).prop_map(|(target, emoji, on)| EventBody::React { target, emoji, on }),
         (number(), any::<bool>()).prop_map(|(target, on)| EventBody::Pin { target, on }),
@@ -158,6 +158,7 @@ fn viewer_request() -> BoxedStrategy<ClientEvent> {
         (small(), option::of(room()), option::of(text()), option::of(text()), option::of(number()))
             .prop_map(|(id, room, name, token, after)| ClientEvent::Subscribe(client::Subscribe { id, room, name, token, after })),
         (small(), room()).prop_map(|(id, room)| ClientEvent::Unsubscribe(client::Unsubscribe { id, room })),
+        (small(), text(), option::of(room())).prop_map(|(id, token, room)| ClientEvent::Renew(client::Renew { id, token, room })),
         vec(room(), 0..40).prop_map(|rooms| ClientEvent::Show(client::Show { rooms })),
         (small(), room(), option::of(number()), option::of(any::<u16>()))
             .prop_map(|(id, room, before, limit)| ClientEvent::Messages(client::Messages { id, room, before, limit })),
@@ -330,6 +331,8 @@ fn audience_event() -> BoxedStrategy<ServerEvent> {
             ServerEvent::Messages(viewer::MessagePage { id, room, from, to, head, events, marks, authors })
         }),
         (room(), reason).prop_map(|(room, reason)| ServerEvent::Unsubscribed(viewer::Unsubscribed { room, reason })),
+        (small(), option::of(room()))
+            .prop_map(|(expires_in_ms, room)| ServerEvent::TokenExpiring(server::TokenExpiring { expires_in_ms, room })),
         (room(), authors()).prop_map(|(room, authors)| ServerEvent::Authors(viewer::Authors { room, authors })),
         (room(), small()).prop_map(|(room, count)| ServerEvent::Viewers(viewer::Viewers { room, count })),
         (room(), vec(count, 0..6)).prop_map(|(room, counts)| ServerEvent::ReadCounts(viewer::ReadCounts { room, counts })),

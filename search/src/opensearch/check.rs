@@ -12,7 +12,6 @@ use crate::document::{Change, Document, Lookup, Position};
 impl OpenSearch {
     /// Fails unless an index can be created, written and searched. Returns the error of its clean-up or maintenance, which does not fail
     /// the check. The scratch alias starts with the configured one, so the same permissions apply.
-    #[doc(hidden)]
     pub async fn check(mut self) -> Result<Option<anyhow::Error>> {
         self.config.index = format!("{}-check-{}", self.config.index, Uuid::new_v4().simple());
         // A rollover and a purge are then due at once.

@@ -11,8 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::{AdminResponse, Refused};
 
-pub use crate::compat::aliases::admin_api_keys::*;
-
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ApiKeyAdminCommand {

@@ -20,7 +20,6 @@ impl Entry {
     pub async fn for_command(handler: &AdminHandler, command: &AdminCommand) -> Option<Self> {
         let action = match command {
             AdminCommand::ListUsers { .. }
-            | AdminCommand::ListRooms {}
             | AdminCommand::ListRoomsPage { .. }
             | AdminCommand::Measured {}
             | AdminCommand::Top {}
@@ -40,7 +39,6 @@ impl Entry {
             AdminCommand::Transfer(TransferCommand::Read { .. } | TransferCommand::ListImports {}) => return None,
             AdminCommand::Transfer(command) => variant_name(command)?,
             AdminCommand::ExportSaid { .. } => "export".to_owned(),
-            AdminCommand::Import(_) => "import".to_owned(),
             AdminCommand::DisableUser { disabled: false, .. } => "enable_user".to_owned(),
             AdminCommand::Cluster(command) => format!("cluster.{}", variant_name(command)?),
             command => variant_name(command)?,
@@ -78,7 +76,6 @@ impl Entry {
             AdminResponse::Erasure(receipt) => Some(("user", receipt.user.to_string())),
             AdminResponse::CreatedApiKey(created) => Some(("key", created.key.id.to_string())),
             AdminResponse::Invited(created) => Some(("invite", created.invite.id.to_string())),
-            AdminResponse::Imported(progress) => Some(("room", progress.room.to_string())),
             AdminResponse::Room { room } => Some(("room", room.to_string())),
             _ => None,
         });

@@ -15,8 +15,6 @@ use tokio::task::JoinHandle;
 use super::command::AddedCommand;
 use super::{AdminCommand, AdminResponse, Refused, socket};
 
-pub use crate::compat::aliases::admin_client::*;
-
 const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// How long a node has to show that it is responsive, before any command is sent.
@@ -81,7 +79,6 @@ impl AdminClient {
         self.send(serde_json::to_vec(command)).await
     }
 
-    #[doc(hidden)]
     pub async fn call_added(self, command: &AddedCommand) -> Result<AdminResponse, Error> {
         self.send(serde_json::to_vec(command)).await
     }

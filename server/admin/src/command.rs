@@ -1,7 +1,5 @@
 //! Admin commands and responses, as sent over the admin socket. A node and a CLI of different versions reject unknown names.
 
-use std::path::PathBuf;
-
 use actors::trace::MergedTrace;
 use schema::peer::trace::TraceQuery;
 use schema::rest::{ApiKey, CreatedApiKey, MadeInvite, MakeInvite, Page};
@@ -12,11 +10,8 @@ use uuid::Uuid;
 use crate::api_keys::ApiKeyAdminCommand;
 use crate::cluster::command as cluster;
 use crate::import::line::RawLine;
-use crate::import::{Batch, Progress};
 use crate::observe::Board;
 use crate::plan::Measurements;
-
-pub use crate::compat::aliases::admin_command::*;
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
@@ -75,12 +70,9 @@ pub enum AdminCommand {
     RemoveOtherMasterKeys {
         current: [u8; 32],
     },
-    /// Returns all rooms in one response, for the command line of earlier releases.
-    ListRooms {},
     ListRoomsPage {
         cursor: Option<String>,
     },
-    Import(Batch),
     Transfer(super::transfer::TransferCommand),
     /// Returns a page of the room's stored events after the seq `after`.
     Export {
@@ -98,10 +90,6 @@ pub enum AdminCommand {
         kind: RoomKind,
         settings: RoomSettings,
         members: Vec<String>,
-    },
-    /// `to` is a directory on the node's machine, and must not exist yet.
-    Backup {
-        to: PathBuf,
     },
     CreateBackup(Box<hubbub_backup::Request>),
     /// Verifies every file in the node's file storage.
@@ -133,7 +121,6 @@ pub enum AdminCommand {
 }
 
 /// The commands that 0.3.0 lacks. They are tagged like `AdminCommand`. The audit log omits those that only read.
-#[doc(hidden)]
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum AddedCommand {
@@ -212,15 +199,11 @@ pub enum AdminResponse {
     ApiKeys {
         keys: Vec<ApiKey>,
     },
-    Rooms {
-        rooms: Vec<RoomEntry>,
-    },
     RoomPage {
         rooms: Vec<RoomEntry>,
         /// The cursor of the next page; `None` at the end.
         next: Option<String>,
     },
-    Imported(Progress),
     Transfer(super::transfer::Chunk),
     Exported(Page),
     /// Lines in the import format, up to and including the event `to`.
@@ -231,11 +214,6 @@ pub enum AdminResponse {
     },
     Room {
         room: RoomId,
-    },
-    Backup {
-        to: PathBuf,
-        rows: u64,
-        bytes: u64,
     },
     BackupReport(hubbub_backup::Report),
     FilesChecked(features::files::StorageCheck),
@@ -324,18 +302,5 @@ impl From<features::Error> for Refused {
 impl From<store::Error> for Refused {
     fn from(error: store::Error) -> Self {
         hubbub_auth::Error::from(error).into()
-    }
-}
-
-impl From<crate::import::Error> for Refused {
-    fn from(error: crate::import::Error) -> Self {
-        use crate::import::Error;
-        let code = match &error {
-            Error::Refused { code, .. } => *code,
-            Error::Store(_) | Error::Auth(_) => ErrorCode::Unavailable,
-            Error::Place(_) => ErrorCode::BadRequest,
-            Error::Beside => ErrorCode::Busy,
-        };
-        Self::new(code, error.to_string())
     }
 }

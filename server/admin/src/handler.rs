@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use actors::{Node, Submission};
@@ -23,12 +22,9 @@ use super::command::{AddedCommand, RoomEntry, TraceSubject, UserEntry};
 use super::transfer::{Chunk, TransferCommand, Transfers, chunk_of};
 use super::{AdminCommand, AdminResponse, Refused, users};
 use crate::cluster::{ClusterHandle, command};
-use crate::import::{Importer, export};
+use crate::import::export;
 use crate::observe::{Observer, journey};
 use crate::plan::{self, Measurements, StoreUsage, UsageSampler};
-
-pub use crate::compat::aliases::admin_handler::*;
-pub use hubbub_backup::Backup;
 
 const USERS_PAGE_MAX: usize = 1000;
 /// Events per response, which limits its text to 64 × 16 KiB.
@@ -39,7 +35,6 @@ pub struct AdminHandler {
     pub auth: Auth,
     pub records: Arc<dyn Records>,
     pub node: Node,
-    pub backup: Backup,
     /// This node's cluster. `None` for offline data.
     pub group: Option<ClusterHandle>,
     pub observer: Observer,
@@ -54,15 +49,9 @@ pub struct AdminHandler {
 pub trait ExecuteCommand: Clone + Send + Sync + 'static {
     fn carry_out(&self, command: AdminCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send;
 
-    #[doc(hidden)]
     fn carry_out_added(&self, _command: AddedCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send {
         std::future::ready(Err(Refused::new(ErrorCode::BadRequest, "this command requires a node")))
     }
-}
-
-pub async fn run_backup(backup: &Backup, to: PathBuf) -> Result<AdminResponse, Refused> {
-    let summary = backup(to.clone()).await?;
-    Ok(AdminResponse::Backup { to, rows: summary.rows, bytes: summary.bytes })
 }
 
 pub fn set_log_level(level: &str) -> Result<AdminResponse, Refused> {
@@ -170,14 +159,9 @@ impl AdminHandler {
             }
             AdminCommand::ApiKey(command) => super::api_keys::execute(&self.auth, &self.node, command).await,
             AdminCommand::Transfer(command) => transfer_response(self.transfer_service()?.execute(command).await),
-            AdminCommand::ListRooms {} => Ok(AdminResponse::Rooms { rooms: self.list_rooms().await? }),
             AdminCommand::ListRoomsPage { cursor } => {
                 let (rooms, next) = self.room_page(cursor).await?;
                 Ok(AdminResponse::RoomPage { rooms, next })
-            }
-            AdminCommand::Import(batch) => {
-                let importer = Importer { auth: &self.auth, node: &self.node, records: &*self.records };
-                Ok(AdminResponse::Imported(importer.import(batch).await?))
             }
             AdminCommand::Export { room, after } => Ok(AdminResponse::Exported(self.export_page(room, after).await?)),
             AdminCommand::ExportSaid { room, after } => {
@@ -189,7 +173,6 @@ impl AdminHandler {
                 Ok(AdminResponse::Said { lines: export::lines(&page, &names), to: page.to, head: page.head })
             }
             AdminCommand::CreateRoom { owner, kind, settings, members } => self.create_room(&owner, kind, settings, members).await,
-            AdminCommand::Backup { to } => run_backup(&self.backup, to).await,
             AdminCommand::CreateBackup(_) | AdminCommand::CheckFiles { .. } | AdminCommand::HealthNotes {} => {
                 Err(Refused::new(ErrorCode::BadRequest, "this command is available only on the admin socket and the command line"))
             }
@@ -283,16 +266,6 @@ impl AdminHandler {
             ErrorCode::NotFound => Refused::new(code, "no room has this id; see `hubbub room list`"),
             code => Refused::new(code, "room lookup is temporarily unavailable"),
         })
-    }
-
-    async fn list_rooms(&self) -> Result<Vec<RoomEntry>, Refused> {
-        let (mut rooms, mut next) = self.room_page(None).await?;
-        while next.is_some() {
-            let (page, cursor) = self.room_page(next).await?;
-            rooms.extend(page);
-            next = cursor;
-        }
-        Ok(rooms)
     }
 
     async fn room_page(&self, cursor: Option<String>) -> Result<(Vec<RoomEntry>, Option<String>), Refused> {

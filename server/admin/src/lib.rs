@@ -2,15 +2,12 @@
 
 pub mod api_keys;
 mod audit;
-#[doc(hidden)]
 pub mod canary;
 pub mod client;
 pub mod cluster;
 pub mod command;
-mod compat;
 pub mod handler;
 pub mod import;
-#[doc(hidden)]
 pub mod maintenance;
 pub mod observe;
 pub mod plan;
@@ -20,7 +17,6 @@ pub mod socket;
 pub mod transfer;
 mod users;
 
-pub use crate::compat::aliases::admin::*;
 pub use command::{AdminCommand, AdminResponse, Refused};
 pub use handler::{AdminHandler, ExecuteCommand};
 pub use hubbub_telemetry::metrics;

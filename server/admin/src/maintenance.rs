@@ -5,7 +5,7 @@ use std::sync::Arc;
 use features::files::{EncryptionReport, Storage, StorageCheck, check_storage, encrypt_files, require_own_plaintext, require_unshared};
 use futures_util::FutureExt;
 use hubbub_backup::storage::bulk_storage;
-use hubbub_backup::{Backups, Location, Progress, Request};
+use hubbub_backup::{Backups, Progress};
 use hubbub_config::Config;
 use hubbub_telemetry::health::Health;
 use schema::ErrorCode;
@@ -34,7 +34,6 @@ pub struct FileCheck {
 }
 
 /// The unencrypted files in the storage of an encrypted store.
-#[doc(hidden)]
 #[derive(Serialize, Deserialize)]
 pub struct PlainFiles {
     pub count: usize,
@@ -80,10 +79,6 @@ impl FileCheck {
 impl<H: ExecuteCommand> ExecuteCommand for Maintenance<H> {
     async fn carry_out(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
         match (command, &self.files) {
-            (AdminCommand::Backup { to }, _) => {
-                let report = self.backups.create(&Request::new(Location::Path(to.clone()))).await.map_err(refused)?;
-                Ok(AdminResponse::Backup { to, rows: report.rows, bytes: report.bytes })
-            }
             (AdminCommand::CreateBackup(request), _) => {
                 self.backups.create(&request).await.map(AdminResponse::BackupReport).map_err(refused)
             }

@@ -15,8 +15,6 @@ use schema::{ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-pub use crate::compat::aliases::admin_transfer::*;
-
 /// Beyond this limit, the oldest output is dropped, because its CLI command must have been interrupted.
 const OUTPUTS_MAX: usize = 8;
 

@@ -6,6 +6,7 @@ use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::{Credential, User};
 use schema::rest::{AdminUser, AdminUsers, UpdateUser};
 
+use super::claims::FIRST_USER;
 use super::{Auth, Error, READS_IN_FLIGHT, UserQuery};
 
 impl Auth {
@@ -39,6 +40,10 @@ impl Auth {
                 user.map(|user| User { admin: admin.unwrap_or(user.admin), ..user }).ok_or(Error::NotFound)
             })
             .await?;
+        if admin == Some(true) {
+            // Ends the set-up, if an operator has just promoted the first administrator.
+            self.claim(FIRST_USER, id).await?;
+        }
         if let Some(disabled) = disabled {
             self.set_disabled_by_id(id, disabled).await?;
         }

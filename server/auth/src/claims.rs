@@ -7,36 +7,19 @@ use schema::future::boxed;
 use schema::record::{User, Username};
 use store::{Expect, Put, RecordsExt};
 
-use super::policy::SETUP_CLOSED;
 use super::{Auth, Error};
 
 /// How long a claim without a user is protected, in milliseconds.
 const ORPHAN_MS: u64 = 60_000;
-/// The claim of the first user, who becomes administrator. It is not a valid username.
+/// The claim of the first administrator. It is not a valid username.
 pub(super) const FIRST_USER: &str = "!first";
 
 impl Auth {
-    /// Whether the next sign-up becomes the administrator.
-    pub async fn is_setup_required(&self) -> Result<bool, Error> {
-        Ok(!self.has_issuer() && self.is_setup_pending().await?)
-    }
-
-    /// Whether there is no first account, API key or external user yet.
-    pub(super) async fn is_setup_pending(&self) -> Result<bool, Error> {
-        if self.has_marker(SETUP_CLOSED).await? {
-            return Ok(false);
-        }
-        match self.records().fetch::<Username>(Username::key_of(FIRST_USER)).await? {
-            Some((claim, _)) => Ok(self.user(claim.user).await?.is_none()),
-            None => Ok(true),
-        }
-    }
-
     /// Returns the version of the new claim, or `None` if the name is taken.
     pub(super) async fn claim(&self, name: &str, user: UserId) -> Result<Option<u64>, Error> {
         boxed(async move {
             let claim = Username { name: name.to_owned(), user };
-            // Read first: every sign-up asks for `FIRST_USER`, and refused conditional writes to one row would queue behind each other.
+            // Read first: every `user add` asks for `FIRST_USER`, and refused conditional writes to one row would queue behind each other.
             let mut stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
             if stored.is_none() {
                 if let Put::Done { version } = self.put(&claim, Expect::Absent).await? {

@@ -11,7 +11,6 @@ use features::webhooks::Notices;
 use super::external::OnNewIdentity;
 use super::{Auth, LinkingPolicy, OnRevoked, OnSignedOut, SignInPolicy};
 
-#[doc(hidden)]
 pub struct Dependencies {
     pub host: Host,
     /// Reports account changes to webhooks.
@@ -20,14 +19,11 @@ pub struct Dependencies {
     pub notice_queue: Option<Queue>,
     pub policy: SignInPolicy,
     pub linking: LinkingPolicy,
-    /// The configuration lacks `auth.signup`. Otherwise `Open` counts as the operator's choice.
-    pub is_signup_unset: bool,
     /// `None` for an offline command, which has no clients.
     pub serving: Option<Serving>,
 }
 
 /// The dependencies of a node that serves clients.
-#[doc(hidden)]
 pub struct Serving {
     pub moderation: Moderation,
     /// Makes limits on attempts hold across a cluster whose `Ephemeral` is not shared. `None` if it is shared, or on a single node.
@@ -67,10 +63,6 @@ impl Auth {
 
     pub(crate) fn linking(&self) -> Option<&LinkingPolicy> {
         self.dependencies().map(|given| &given.linking).or(self.0.late.linking.get())
-    }
-
-    pub(crate) fn is_signup_unset(&self) -> bool {
-        self.dependencies().is_some_and(|given| given.is_signup_unset) || self.0.late.default_signup.get().is_some()
     }
 
     pub(crate) fn shared_attempts(&self) -> Option<&Arc<SharedAttempts>> {

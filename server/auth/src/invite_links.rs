@@ -121,13 +121,7 @@ impl Auth {
 
     /// Any user can create a workspace, so where sign-up is by invitation only an administrator's link creates accounts.
     pub async fn link_allows_signup(&self, link: &InviteLink) -> Result<bool, Error> {
-        self.link_allows_signup_for(link, true).await
-    }
-
-    /// Like `link_allows_signup`, under the policy of `signup_mode_for`.
-    #[doc(hidden)]
-    pub async fn link_allows_signup_for(&self, link: &InviteLink, is_local: bool) -> Result<bool, Error> {
-        match self.signup_mode_for(is_local).await? {
+        match self.signup_mode().await? {
             SignUpMode::Open => Ok(true),
             SignUpMode::Invite => Ok(self.may_administer(link.created_by).await? && self.link_grant(link).await?.ceiling == Ceiling::Full),
             SignUpMode::Closed => Ok(false),

@@ -2,12 +2,14 @@
 //!
 //! Such clients come back every few minutes. They reuse one login per device, so that they do not evict the user's other devices.
 
+use actors::worker_queue::Lease;
 use schema::record::{Grant, Granted, Issuer, Login};
 use schema::rest::Tokens;
 use schema::{LoginId, UserId};
 use store::{Expect, Put, RecordsExt};
 use uuid::Uuid;
 
+use super::access::key_of;
 use super::grants::grant_of;
 use super::logins::logins_of;
 use super::{Auth, Delegation, Error, Identity, Origin, refresh_after_s};
@@ -30,13 +32,13 @@ impl Auth {
         self.issue(delegation, user, origin, None).await
     }
 
-    /// Like `issue_access_by`, in exchange for a JWT whose `exp` is `expires_at_s`. The client can renew resume tokens until then.
-    #[doc(hidden)]
+    /// Like `issue_access_by`, in exchange for a JWT whose `exp` is `expires_at_s`. Its connections last until then, or until the access
+    /// token expires if that is later.
     pub async fn issue_access_for_jwt(&self, user: UserId, origin: Origin, expires_at_s: u64) -> Result<Tokens, Error> {
-        self.issue(Delegation::NONE, user, origin, Some(expires_at_s)).await
+        self.issue(Delegation::NONE, user, origin, Some(expires_at_s.saturating_mul(1000))).await
     }
 
-    async fn issue(&self, delegation: Delegation, user: UserId, origin: Origin, resume_until_s: Option<u64>) -> Result<Tokens, Error> {
+    async fn issue(&self, delegation: Delegation, user: UserId, origin: Origin, expires_at: Option<u64>) -> Result<Tokens, Error> {
         self.user(user).await?.ok_or(Error::NotFound)?;
         let grant = self.new_grant(user, delegation).await?;
         // Read before the login, so that the token cannot outlive a concurrent revocation.
@@ -45,7 +47,7 @@ impl Auth {
             Some(login) => login,
             None => self.add_issued_login(user, &origin, grant).await?,
         };
-        let access = self.sign_resumable(Identity { user, login, device: origin.device }, now, resume_until_s)?;
+        let access = self.sign(Identity { user, login, device: origin.device }, now, Lease { key: key_of(&grant), expires_at })?;
         Ok(Tokens { user, login, access, expires_in_s: refresh_after_s(), refresh: None })
     }
 

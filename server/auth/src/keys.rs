@@ -9,7 +9,6 @@ use schema::record::{Installation, Restored, SigningKey};
 use schema::rest::{JsonWebKey, JsonWebKeySet};
 use store::{Expect, Put, Range, Records, RecordsExt};
 
-use super::default_signup::mark_new_installation;
 use super::token::{self, Keyring};
 use super::{Auth, Error};
 
@@ -20,9 +19,6 @@ const RETIRED_MS: u64 = (token::LIFE_S + token::LEEWAY_S + 60) * 1000;
 
 pub(super) async fn load_or_create(records: &dyn Records, issuer: &str, now: u64) -> Result<Keyring, Error> {
     let mut keys = load(records, now).await?;
-    if keys.is_empty() {
-        mark_new_installation(records).await?;
-    }
     if keys.iter().all(|key| key.retired_at.is_some()) {
         let key = token::generate_key(now)?;
         put(records, &key, Expect::Absent).await?;
@@ -32,7 +28,7 @@ pub(super) async fn load_or_create(records: &dyn Records, issuer: &str, now: u64
 }
 
 /// Loads the keys, except those retired so long ago that all their tokens have expired.
-async fn load(records: &dyn Records, now: u64) -> Result<Vec<SigningKey>, Error> {
+pub(super) async fn load(records: &dyn Records, now: u64) -> Result<Vec<SigningKey>, Error> {
     let rows = records.list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
     let is_needed = |key: &SigningKey| key.retired_at.is_none_or(|at| now <= at + RETIRED_MS);
     Ok(rows.into_iter().map(|(key, _)| key).filter(is_needed).collect())
@@ -76,7 +72,6 @@ impl Auth {
     /// Gives restored data a signing key of its own, once, because the original installation may still accept the keys in the backup.
     ///
     /// It must run before anything is signed. Nodes may run it concurrently, and all end up with the same key.
-    #[doc(hidden)]
     pub async fn replace_inherited_keys(&self) -> Result<(), Error> {
         if self.records().get(Restored::key_of()).await?.is_none() {
             return Ok(());

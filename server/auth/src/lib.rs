@@ -3,12 +3,12 @@
 //! `Auth` is a cheap-to-clone handle over `Records`. `check` runs on every request and costs one in-memory look-up, plus a signature
 //! verification if the token is new to this node. Nothing here depends on HTTP, sockets or rooms; rooms authorise their own actions.
 
+mod access;
 mod account_data;
 mod admin;
 mod announce;
 mod claims;
-mod compat;
-mod default_signup;
+mod construction;
 mod dependencies;
 mod directory;
 mod disable;
@@ -33,6 +33,7 @@ mod password;
 mod password_reset;
 mod policy;
 mod profile;
+mod provider_logins;
 mod push_days;
 mod reauthenticate;
 mod recovery;
@@ -45,7 +46,9 @@ mod revoked;
 mod rows;
 mod seal;
 mod secret;
+mod setup;
 mod sign_up;
+mod signup_policy;
 mod ticket;
 mod token;
 mod totp;
@@ -59,61 +62,45 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use actors::worker_queue::Lease;
 use arc_swap::ArcSwap;
-use schema::{DeviceId, ErrorCode, LoginId, UserId};
-use serde::{Deserialize, Serialize};
+use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, UserId};
 use store::Records;
 use store::ephemeral::{Budget, Clock, Ephemeral};
 use store::locks::NodeMutex;
 use tokio::sync::Notify;
 
+pub use access::Access;
 pub use account_data::{DeviceData, ProfileData};
-#[doc(hidden)]
 pub use dependencies::{Dependencies, Serving};
 pub use directory::{UserOrder, UserPage, UserQuery};
 pub use error::Error;
 pub use external::ExternalUser;
-#[doc(hidden)]
 pub use external::{IdentityState, LinkingPolicy, OnNewIdentity};
 pub use grants::{Delegation, SERVER_API_LABEL};
 pub use imported_hash::check_password_hash;
 pub use invite_links::{LinkData, is_link_code};
 pub use name::{check_display, check_username, clean_label, is_deceptive_char};
 pub use policy::SignInPolicy;
-#[doc(hidden)]
 pub use push_days::PushDays;
-#[doc(hidden)]
 pub use recovery::{NoticeMailer, notice_queue};
+pub use setup::SETUP_CODE_MS;
 pub use sign_up::NewUser;
+pub use signup_policy::SignUpPolicy;
 pub use ticket::LIFE_S as TICKET_S;
 pub use token::LIFE_S as ACCESS_S;
-#[doc(hidden)]
 pub use token::refresh_after_s;
-#[doc(hidden)]
 pub use users::profile as profile_of;
 
-use compat::construction::LateDependencies;
+use construction::LateDependencies;
 use gaps::Checkpoint;
 use password::Passwords;
 use revoked::Revoked;
 use token::{Claims, Keyring};
 use verified::VerifiedTokens;
 
-pub use crate::compat::aliases::auth::*;
-
 /// Concurrent store reads for one request.
 const READS_IN_FLIGHT: usize = 16;
-
-/// Who may create an account.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum SignUpPolicy {
-    #[default]
-    Open,
-    /// Sign-up requires an invitation code.
-    Invite,
-    Closed,
-}
 
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -143,7 +130,7 @@ impl Default for Config {
     fn default() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
-            signup: SignUpPolicy::Open,
+            signup: SignUpPolicy::Auto,
             issuer: "hubbub".into(),
             refresh_days: 30,
             refresh_grace_ms: 30_000,
@@ -223,7 +210,6 @@ struct Inner {
 
 impl Auth {
     /// Loads the signing keys, creating the first if needed, and the revocations. `ephemeral` holds tickets and attempt counters.
-    #[doc(hidden)]
     pub async fn start(
         records: Arc<dyn Records>,
         ephemeral: Arc<dyn Ephemeral>,
@@ -268,25 +254,16 @@ impl Auth {
         Ok(auth)
     }
 
-    /// The configured policy. [`Self::signup_mode`] gives the one in force.
-    pub fn signup_policy(&self) -> SignUpPolicy {
-        self.0.config.signup
-    }
-
     /// Signs an access token and caches it as verified, so that this node never checks its signature.
-    fn sign(&self, identity: Identity, now: u64) -> Result<String, Error> {
-        self.sign_resumable(identity, now, None)
-    }
-
-    fn sign_resumable(&self, identity: Identity, now: u64, resume_until_s: Option<u64>) -> Result<String, Error> {
-        let token = self.0.keys.load().sign(identity, now, resume_until_s)?;
+    fn sign(&self, identity: Identity, now: u64, lease: Lease) -> Result<String, Error> {
+        let token = self.0.keys.load().sign(identity, now, lease)?;
         self.0.verified.add(&token);
         Ok(token)
     }
 
     /// Signs an access token for an internal user that has no account. Errors: `Broken`.
     pub fn internal_token(&self, identity: Identity) -> Result<String, Error> {
-        self.sign(identity, self.now())
+        self.sign(identity, self.now(), Lease::default())
     }
 
     /// Errors: `Unauthenticated`, `TokenExpired` (refresh it), `LoginRevoked`.
@@ -296,12 +273,22 @@ impl Auth {
 
     fn check_claims(&self, access: &str) -> Result<Claims, ErrorCode> {
         let claims = self.0.keys.load().verify(access, &self.0.verified, self.now())?;
-        self.check_not_revoked(claims.login)?;
+        self.check_not_revoked(claims.login, claims.key)?;
         Ok(claims)
     }
 
-    fn check_not_revoked(&self, login: LoginId) -> Result<(), ErrorCode> {
-        if self.0.revoked.lock().contains(login) { Err(ErrorCode::LoginRevoked) } else { Ok(()) }
+    fn check_not_revoked(&self, login: LoginId, key: Option<IntegrationId>) -> Result<(), ErrorCode> {
+        let revoked = self.0.revoked.lock();
+        if revoked.contains(login) {
+            return Err(ErrorCode::LoginRevoked);
+        }
+        // The login continues if the client gets its next token from another key.
+        if key.is_some_and(|key| revoked.contains_key(key)) { Err(ErrorCode::Unauthenticated) } else { Ok(()) }
+    }
+
+    /// Rejects the access tokens, resume tokens and tickets that a revoked API key issued.
+    pub fn apply_key_revocation(&self, key: IntegrationId) {
+        self.0.revoked.lock().add_key(key);
     }
 
     /// Rejects the tokens of a login that another node reports as revoked. The revocation is also stored, and `run_maintenance` reloads it.

@@ -75,7 +75,7 @@ impl Auth {
         let grant = self.new_grant(user, Delegation::NONE).await?;
         self.check_enrolled(user).await?;
         self.check_second_factor(user, code).await?;
-        let signed_in = self.start_login_with(grant, user, origin).await?;
+        let signed_in = self.start_login_with(grant, user, origin, false).await?;
         // A concurrent password change listed the logins to revoke before this one existed.
         let current_version = self.records().get(Credential::key_of(user)).await?.map(|row| row.stamp);
         if current_version != Some(version) {

@@ -3,11 +3,14 @@
 //! Reusing a rotated token revokes the family, because it means that two parties hold the token. The exception is a lost response: during a
 //! grace period, and until the successor is used, the same device receives the same successor again.
 
+use actors::worker_queue::Lease;
 use schema::future::boxed;
 use schema::record::{Grant, Granted, Login, PreviousToken, Revocation};
+use schema::refusal::Reason;
 use schema::{DeviceId, LoginId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
+use super::access::lease_of;
 use super::grants::grant_of;
 use super::issued::NO_REFRESH_TOKEN;
 use super::metrics::metrics;
@@ -16,6 +19,15 @@ use super::{Auth, Error, Identity, Origin, SignedIn, clean_label, refresh, secre
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Maximum login rows per user, including ended logins that are not deleted yet.
 const ROWS_MAX: usize = 500;
+/// How many ended logins of a user are kept for [`Login::KEPT_MS`].
+const KEPT_MAX: usize = 100;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Ending {
+    SignedOut,
+    /// The user has removed the device, which must delete its encryption keys.
+    Removed,
+}
 
 pub(super) fn logins_of(user: UserId) -> Range {
     Range::all(Login::partition(user), ROWS_MAX)
@@ -28,12 +40,23 @@ fn is_same_device(one: &Login, other: &Login) -> bool {
 }
 
 impl Auth {
-    pub(super) async fn create_login(&self, identity: Identity, origin: &Origin, grant: Grant) -> Result<SignedIn, Error> {
+    pub(super) async fn create_login(
+        &self,
+        identity: Identity,
+        origin: &Origin,
+        grant: Grant,
+        from_provider: bool,
+    ) -> Result<SignedIn, Error> {
         self.evict_logins(identity.user).await?;
         let refresh = refresh::encode(refresh::Claim { user: identity.user, login: identity.login, rotation: 0 }, &secret::generate()?);
-        let session = Granted::with_grant(self.new_login(identity, origin, secret::hash(&refresh)), grant);
+        let login = Login {
+            from_provider: self.supports_leases().then_some(from_provider),
+            ..self.new_login(identity, origin, secret::hash(&refresh))
+        };
+        let lease = lease_of(&login, &grant, from_provider);
+        let session = Granted::with_grant(login, grant);
         match self.put(&session, Expect::Absent).await? {
-            Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, session.record.created_at)?, refresh }),
+            Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, session.record.created_at, lease)?, refresh }),
             Put::Conflict { .. } => Err(Error::Again),
         }
     }
@@ -54,6 +77,7 @@ impl Auth {
             rotation: 0,
             revoked: false,
             previous: None,
+            from_provider: None,
         }
     }
 
@@ -64,12 +88,15 @@ impl Auth {
         let grant = grant_of(&session);
         let login = session.record;
         let now = self.now();
+        if login.is_removed() {
+            return Err(Error::Refused(Reason::DeviceRemoved.code(), Reason::DeviceRemoved.message().to_owned()));
+        }
         if login.revoked {
             return Err(Error::LoginRevoked);
         }
         // Older tokens are not stored, so their secret cannot be checked. The login id can, and only its owner has seen it.
         if claim.rotation < login.rotation {
-            return self.handle_rotated_token(token, device, &login).await;
+            return self.handle_rotated_token(token, device, &login, &grant).await;
         }
         if claim.rotation > login.rotation || secret::hash(token) != login.token_hash || now > login.expires_at {
             return Err(Error::Unauthenticated);
@@ -86,28 +113,32 @@ impl Auth {
         let next = refresh::encode(refresh::Claim { rotation, ..claim }, &secret::derive(token, &previous.salt));
         let address = ip.to_canonical().to_string();
         let token_hash = secret::hash(&next);
-        let expires_at = now + self.refresh_ms();
-        let rotated = Login { rotation, token_hash, address, last_used: now, expires_at, previous: Some(previous), ..login };
+        let is_from_provider = Box::pin(self.is_from_provider(&login, &grant)).await?;
+        let extended = now + self.refresh_ms();
+        let expires_at = if is_from_provider { extended.min(login.expires_at) } else { extended };
+        let from_provider = self.supports_leases().then_some(is_from_provider);
+        let rotated = Login { rotation, token_hash, address, last_used: now, expires_at, previous: Some(previous), from_provider, ..login };
         let rotated = Granted::with_grant(rotated, grant);
         match self.put_rotated(&rotated, version).await? {
-            None => self.signed_in(&rotated.record, next),
+            None => self.signed_in(&rotated.record, lease_of(&rotated.record, &grant, is_from_provider), next),
             // Only the grant changed meanwhile.
             Some(other) if other.rotation < rotation => Err(Error::Again),
-            Some(other) => self.handle_rotated_token(token, device, &other).await,
+            Some(other) => self.handle_rotated_token(token, device, &other, &grant).await,
         }
     }
 
-    fn signed_in(&self, login: &Login, refresh: String) -> Result<SignedIn, Error> {
+    fn signed_in(&self, login: &Login, lease: Lease, refresh: String) -> Result<SignedIn, Error> {
         let identity = Identity { user: login.user, login: login.id, device: login.device };
-        Ok(SignedIn { identity, access: self.sign(identity, self.now())?, refresh })
+        Ok(SignedIn { identity, access: self.sign(identity, self.now(), lease)?, refresh })
     }
 
     /// Handles a token that was already rotated: returns its successor again, or revokes the family.
-    async fn handle_rotated_token(&self, token: &str, device: Option<DeviceId>, login: &Login) -> Result<SignedIn, Error> {
+    async fn handle_rotated_token(&self, token: &str, device: Option<DeviceId>, login: &Login, grant: &Grant) -> Result<SignedIn, Error> {
         match self.successor(token, device, login) {
             Some(next) => {
                 metrics().refresh_repeats.increment(1);
-                self.signed_in(login, next)
+                let is_from_provider = Box::pin(self.is_from_provider(login, grant)).await?;
+                self.signed_in(login, lease_of(login, grant, is_from_provider), next)
             }
             None => self.revoke_for_reuse(login).await,
         }
@@ -144,11 +175,10 @@ impl Auth {
 
     /// Ends all logins of the caller's device, and with them its pushes.
     pub async fn log_out(&self, identity: Identity) -> Result<(), Error> {
-        self.end_device(identity.user, identity.login, None).await.map(drop)
+        self.end_device(identity.user, identity.login, None, Ending::SignedOut).await.map(drop)
     }
 
     /// Undoes a sign-in that failed a later check. The device's other logins stay.
-    #[doc(hidden)]
     pub async fn cancel_login(&self, identity: Identity) -> Result<(), Error> {
         self.end_login(identity.user, identity.login).await.map(drop)
     }
@@ -158,7 +188,7 @@ impl Auth {
         let Some(claim) = refresh::parse(token) else { return Ok(()) };
         match self.login(claim.user, claim.login).await? {
             Some((session, _)) if session.record.token_hash == secret::hash(token) => {
-                self.end_device(claim.user, claim.login, None).await.map(drop)
+                self.end_device(claim.user, claim.login, None, Ending::SignedOut).await.map(drop)
             }
             _ => Ok(()),
         }
@@ -166,36 +196,44 @@ impl Auth {
 
     /// Signs out one of the user's own devices. Errors: `NotFound`.
     pub async fn revoke(&self, user: UserId, login: LoginId) -> Result<(), Error> {
-        if self.end_device(user, login, None).await? { Ok(()) } else { Err(Error::NotFound) }
+        if self.end_device(user, login, None, Ending::Removed).await? { Ok(()) } else { Err(Error::NotFound) }
     }
 
     /// Like `revoke`, but the caller stays signed in after removing an older login of their own device.
-    #[doc(hidden)]
     pub async fn revoke_as(&self, caller: Identity, login: LoginId) -> Result<(), Error> {
-        if self.end_device(caller.user, login, Some(caller.login)).await? { Ok(()) } else { Err(Error::NotFound) }
+        if self.end_device(caller.user, login, Some(caller.login), Ending::Removed).await? { Ok(()) } else { Err(Error::NotFound) }
     }
 
     /// Ends the login `id` and its device's other logins, apart from `except`. Returns whether `id` existed.
     ///
     /// A login that has ended cannot end later ones. `id` therefore ends last, so that a failed call can be repeated.
-    async fn end_device(&self, user: UserId, id: LoginId, except: Option<LoginId>) -> Result<bool, Error> {
+    async fn end_device(&self, user: UserId, id: LoginId, except: Option<LoginId>, ending: Ending) -> Result<bool, Error> {
         let mut logins = self.logins(user).await?;
         logins.retain(|(login, _)| !login.revoked);
         if let Some((own, _)) = logins.iter().find(|(login, _)| login.id == id) {
             for (other, _) in &logins {
                 if other.id != id && Some(other.id) != except && is_same_device(own, other) {
-                    self.end_login(user, other.id).await?;
+                    self.end_login_as(user, other.id, ending).await?;
                 }
             }
         }
-        self.end_login(user, id).await
+        self.end_login_as(user, id, ending).await
     }
 
     /// Signs out every device of the user, apart from `except`.
     pub async fn log_out_all(&self, user: UserId, except: Option<LoginId>) -> Result<(), Error> {
+        self.end_all(user, except, Ending::SignedOut).await
+    }
+
+    /// Like `revoke_as`, for all of the caller's other devices.
+    pub async fn revoke_others(&self, caller: Identity) -> Result<(), Error> {
+        self.end_all(caller.user, Some(caller.login), Ending::Removed).await
+    }
+
+    async fn end_all(&self, user: UserId, except: Option<LoginId>, ending: Ending) -> Result<(), Error> {
         for (login, _) in self.logins(user).await? {
             if Some(login.id) != except && !login.revoked {
-                self.end_login(user, login.id).await?;
+                self.end_login_as(user, login.id, ending).await?;
             }
         }
         Ok(())
@@ -221,6 +259,10 @@ impl Auth {
 
     /// Revokes a login and returns whether it existed. After this returns, its tokens are rejected and its sockets have been notified.
     pub(super) async fn end_login(&self, user: UserId, id: LoginId) -> Result<bool, Error> {
+        self.end_login_as(user, id, Ending::SignedOut).await
+    }
+
+    async fn end_login_as(&self, user: UserId, id: LoginId, ending: Ending) -> Result<bool, Error> {
         boxed(async move {
             let until = self.now() + token::ACCEPTED_FOR_MS;
             let revoke = |login: Option<Login>| async move {
@@ -229,7 +271,8 @@ impl Auth {
                     return Ok((None, true));
                 }
                 self.store_revocation(Revocation { login: id, user, until }).await?;
-                Ok::<_, Error>((Some(Login { revoked: true, ..login }), true))
+                let expires_at = if ending == Ending::Removed { login.expires_at } else { 0 };
+                Ok::<_, Error>((Some(Login { revoked: true, expires_at, ..login }), true))
             };
             if !features::platform::rows::transact(self.records(), Login::key_of(user, id), revoke).await? {
                 return Ok(false);
@@ -246,7 +289,7 @@ impl Auth {
         .await
     }
 
-    /// Deletes ended logins, and signs out the least recently used device if the user is at the limit. It must precede every new login.
+    /// Deletes old logins, and signs out the least recently used device if the user is at the limit. It must precede every new login.
     /// Errors: `Limited` if too many of the user's logins have just ended.
     pub(super) async fn evict_logins(&self, user: UserId) -> Result<(), Error> {
         let delay_ms = self.0.revoked.lock().login_delay_ms(user, self.now());
@@ -254,9 +297,11 @@ impl Auth {
             return Err(Error::Limited { retry_after_ms });
         }
         let now = self.expiry_time();
-        let (active, ended): (Vec<_>, Vec<_>) =
+        let (active, mut ended): (Vec<_>, Vec<_>) =
             self.logins(user).await?.into_iter().partition(|(login, _)| !login.revoked && now <= login.expires_at);
-        for (login, _) in ended {
+        ended.sort_by_key(|(login, _)| std::cmp::Reverse(login.expires_at));
+        let kept = ended.iter().take(KEPT_MAX).take_while(|(login, _)| now <= login.expires_at.saturating_add(Login::KEPT_MS)).count();
+        for (login, _) in &ended[kept..] {
             self.records().delete(Login::key_of(user, login.id)).await?;
         }
         if active.len() >= self.0.config.logins_max

@@ -9,7 +9,6 @@ use super::{Auth, Error, Serving, name};
 
 impl Auth {
     /// The texts that these changes would publish. Clearing or repeating a name publishes nothing. Errors: `Rule`, `NotFound`.
-    #[doc(hidden)]
     pub async fn published_by(&self, user: UserId, changes: &ProfileChanges) -> Result<Vec<String>, Error> {
         let current = self.user(user).await?.ok_or(Error::NotFound)?;
         let name = changes.name.as_deref().map(str::trim).filter(|name| *name != current.name);
@@ -20,7 +19,6 @@ impl Auth {
     }
 
     /// Resets the display name to the username and removes the status. Unlike a user's own rename, `rename` has no rate limit.
-    #[doc(hidden)]
     pub async fn clear_profile(&self, user: UserId, rename: bool) -> Result<(), Error> {
         self.check_not_erased(user).await?;
         if rename {

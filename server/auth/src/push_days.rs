@@ -14,7 +14,6 @@ use super::{Auth, Error};
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
 /// How long an unused login keeps its pushes.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PushDays(u64);
 
@@ -28,7 +27,6 @@ impl PushDays {
 
 impl Auth {
     /// Extends the login for which `tokens` were just issued. A later request without `days` restores the usual period.
-    #[doc(hidden)]
     pub async fn keep_pushes(&self, tokens: &Tokens, days: Option<PushDays>) -> Result<(), Error> {
         let Some(PushDays(days)) = days else { return Ok(()) };
         let extend = move |session: Option<Granted<Login>>| {

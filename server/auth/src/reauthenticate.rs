@@ -1,6 +1,6 @@
 //! Confirms that the account's owner, and not just a holder of its session, requests a sensitive action.
 
-use schema::record::{Credential, Grant, Record};
+use schema::record::{Ceiling, Credential, Grant, Record};
 use schema::rest::{AccountSecurity, Reauthentication, ServerSettings};
 use schema::{ErrorCode, UserId};
 use store::RecordsExt;
@@ -31,6 +31,12 @@ impl Auth {
         }
         self.refund(self.0.accounts, who.user.as_bytes()).await;
         self.check_second_factor(who.user, proof.code.as_deref()).await
+    }
+
+    /// The proof for an action that destroys the user's data for good.
+    pub async fn confirm_destruction(&self, who: Identity, proof: &Reauthentication) -> Result<(), Error> {
+        self.require_ceiling(who, Ceiling::Erase).await?;
+        self.reauthenticate(who, proof).await
     }
 
     /// Like `reauthenticate`, and records the proof in the session. Without a password there is nothing new to record.

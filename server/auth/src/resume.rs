@@ -6,16 +6,16 @@
 
 use std::sync::atomic::Ordering;
 
-use schema::record::{Issuer, Login};
+use schema::record::{Grant, Issuer, Login};
 use schema::resume::Renewed;
-use schema::{ErrorCode, UserId};
+use schema::{ErrorCode, LoginId, UserId};
 
 use super::gaps::RELOAD_INTERVAL_MAX_MS;
 use super::grants::grant_of;
 use super::issued::NO_REFRESH_TOKEN;
 use super::resume_token::{PREFIX, ResumeToken};
 use super::token::LEEWAY_S;
-use super::{Auth, Error, Identity};
+use super::{Access, Auth, Error};
 
 /// Bounds the use of a stolen token, because a chain has none of the refresh token's reuse detection.
 const CHAIN_MS: u64 = 24 * 3_600_000;
@@ -24,25 +24,25 @@ const READ_INTERVAL_MS: u64 = 3_600_000;
 const CANNOT_EXTEND: Error = Error::Forbidden("this token cannot be extended; use a new access token once it has expired");
 
 impl Auth {
-    /// Like `check`, but also accepts a resume token, and must therefore authenticate nothing but a `hello`. Errors: those of `check`,
-    /// and of the store.
-    #[doc(hidden)]
-    pub async fn check_hello_token(&self, token: &str) -> Result<Identity, ErrorCode> {
+    /// Like `check_access`, but also accepts a resume token, and must therefore authenticate nothing but a `hello`.
+    pub async fn check_hello_token(&self, token: &str) -> Result<Access, ErrorCode> {
         if !token.starts_with(PREFIX) {
-            return self.check(token);
+            return self.check_access(token).await;
         }
         let now = self.now();
-        let (ResumeToken { identity, .. }, _) = self.check_resume_token(token, now)?;
+        let (ResumeToken { identity, lease, ends_at, .. }, _) = self.check_resume_token(token, now)?;
         if self.revocations_loaded_at(now).is_none() {
             // Boxed, because this is rare and the future is large.
             Box::pin(self.session(identity)).await.map_err(|error| error.code())?;
         }
-        Ok(identity)
+        match lease {
+            Some(lease) => Ok(Access { identity, lease }),
+            None => Box::pin(self.read_access(identity, Some(ends_at))).await,
+        }
     }
 
     /// Exchanges an access or resume token of `user` for a resume token. Errors: those of `check_hello_token`, and `Forbidden` if the
     /// token cannot be extended.
-    #[doc(hidden)]
     pub async fn renew_resume_token(&self, user: UserId, token: &str) -> Result<Renewed, Error> {
         // Taken before any check, so that the new token outlives neither a concurrent revocation nor a concurrent key rotation.
         let now = self.now();
@@ -61,14 +61,20 @@ impl Auth {
             return Err(CANNOT_EXTEND);
         }
         let identity = claims.identity();
-        let (login, read_due_at) = self.read_login(identity, now).await?;
+        let (login, grant) = self.read_login(identity.user, identity.login).await?;
         // Without a refresh token, the application decides how long the session lasts.
         let allowed_until_s = if login.token_hash == NO_REFRESH_TOKEN { claims.resume_until.unwrap_or(0) } else { u64::MAX };
         let ends_at = (claims.iat * 1000 + CHAIN_MS).min(login.expires_at).min(allowed_until_s.saturating_mul(1000));
         if ends_at <= claims.exp * 1000 {
             return Err(CANNOT_EXTEND);
         }
-        Ok(ResumeToken { identity, confirmed_at: now, read_due_at, ends_at })
+        Ok(ResumeToken {
+            identity,
+            lease: claims.lease().filter(|_| self.supports_leases()),
+            confirmed_at: now,
+            read_due_at: read_due_at(&grant, now),
+            ends_at,
+        })
     }
 
     async fn continue_chain(&self, token: &str, now: u64) -> Result<ResumeToken, Error> {
@@ -82,8 +88,8 @@ impl Auth {
         if let Some(confirmed_at) = loaded_at.filter(|_| now < previous.read_due_at) {
             return Ok(ResumeToken { confirmed_at, ..previous });
         }
-        let (_, read_due_at) = self.read_login(previous.identity, now).await?;
-        Ok(ResumeToken { confirmed_at: now, read_due_at, ..previous })
+        let (_, grant) = self.read_login(previous.identity.user, previous.identity.login).await?;
+        Ok(ResumeToken { confirmed_at: now, read_due_at: read_due_at(&grant, now), ..previous })
     }
 
     /// Returns the token, and whether the newest key sealed it.
@@ -93,21 +99,19 @@ impl Auth {
         if now >= token.expires_at() || token.confirmed_at > now + LEEWAY_S * 1000 {
             return Err(ErrorCode::TokenExpired);
         }
-        self.check_not_revoked(token.identity.login)?;
+        self.check_not_revoked(token.identity.login, token.lease.and_then(|lease| lease.key))?;
         Ok((token, has_newest_key))
     }
 
-    /// Makes the checks of a refresh, without its writes. Returns the login, and the time when they are due again.
-    async fn read_login(&self, identity: Identity, now: u64) -> Result<(Login, u64), Error> {
-        let session = self.login(identity.user, identity.login).await?;
+    /// Makes the checks of a refresh, without its writes.
+    pub(super) async fn read_login(&self, user: UserId, login: LoginId) -> Result<(Login, Grant), Error> {
+        let session = self.login(user, login).await?;
         let (session, _) = session.filter(|(session, _)| !session.record.revoked).ok_or(Error::LoginRevoked)?;
         let grant = grant_of(&session);
-        if !self.is_valid(&grant).await? || Box::pin(self.outlives_totp_rule(identity.user, &grant)).await? {
+        if !self.is_valid(&grant).await? || Box::pin(self.outlives_totp_rule(user, &grant)).await? {
             return Err(CANNOT_EXTEND);
         }
-        // Revoking an API key or demoting an administrator revokes none of the logins that they issued.
-        let read_due_at = if grant.issuer == Issuer::Server { now + READ_INTERVAL_MS } else { now };
-        Ok((session.record, read_due_at))
+        Ok((session.record, grant))
     }
 
     /// When the latest reload of the revocations began. `None` if it is overdue, or if the node has only just started.
@@ -115,4 +119,10 @@ impl Auth {
         let loaded_at = self.0.revocations_loaded_at.load(Ordering::Acquire);
         (loaded_at <= now && now - loaded_at <= RELOAD_INTERVAL_MAX_MS).then_some(loaded_at)
     }
+}
+
+/// When a chain must read its login again.
+fn read_due_at(grant: &Grant, now: u64) -> u64 {
+    // An issuer that loses its right revokes none of its logins, and a token without a lease does not name its API key.
+    if grant.issuer == Issuer::Server { now + READ_INTERVAL_MS } else { now }
 }

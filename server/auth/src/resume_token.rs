@@ -1,5 +1,6 @@
-//! Pure. The resume token's format and lifetime. It is `hs_` and a sealed identity with three times, all in milliseconds.
+//! Pure. The resume token's format and lifetime. It is `hs_` and a sealed identity with its lease and three times in milliseconds.
 
+use actors::worker_queue::Lease;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
@@ -18,6 +19,8 @@ const _: () = assert!(LIFE_MS + 60_000 <= ACCEPTED_FOR_MS);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResumeToken {
     pub identity: Identity,
+    /// That of the access token. `None` in a chain that began while a node ran release 0.6.0.
+    pub lease: Option<Lease>,
     /// No revocation of the login had been stored by this time.
     pub confirmed_at: u64,
     /// A renewal from this time on must read the login and its grant again.
@@ -32,7 +35,7 @@ impl ResumeToken {
     }
 
     pub fn encode(&self, seals: &Seals) -> String {
-        let sealed = seals.seal_times(CONTEXT, self.identity, &[self.confirmed_at, self.read_due_at, self.ends_at]);
+        let sealed = seals.seal_times(CONTEXT, self.identity, self.lease, &[self.confirmed_at, self.read_due_at, self.ends_at]);
         format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(sealed))
     }
 
@@ -40,8 +43,9 @@ impl ResumeToken {
     pub fn decode(text: &str, seals: &Seals) -> Option<(Self, bool)> {
         let encoded = text.strip_prefix(PREFIX).filter(|_| text.len() <= BYTES_MAX)?;
         let sealed = URL_SAFE_NO_PAD.decode(encoded).ok()?;
-        let Sealed { identity, times: [confirmed_at, read_due_at, ends_at], has_newest_key } = seals.open_times::<3>(CONTEXT, &sealed)?;
-        Some((Self { identity, confirmed_at, read_due_at, ends_at }, has_newest_key))
+        let Sealed { identity, lease, times: [confirmed_at, read_due_at, ends_at], has_newest_key } =
+            seals.open_times::<3>(CONTEXT, &sealed)?;
+        Some((Self { identity, lease, confirmed_at, read_due_at, ends_at }, has_newest_key))
     }
 }
 
@@ -60,7 +64,9 @@ mod tests {
         let during = Seals::new(&new, &[old, new.clone()]);
         let identity =
             Identity { user: UserId::from_bytes([1; 16]), login: LoginId::from_bytes([2; 16]), device: DeviceId::from_bytes([3; 16]) };
-        let token = ResumeToken { identity, confirmed_at: 4, read_due_at: 5, ends_at: 6 };
+        let without_lease = ResumeToken { identity, lease: None, confirmed_at: 4, read_due_at: 5, ends_at: 6 };
+        assert_eq!(ResumeToken::decode(&without_lease.encode(&before), &before), Some((without_lease, true)));
+        let token = ResumeToken { lease: Some(Lease::default()), ..without_lease };
         let text = token.encode(&before);
         assert_eq!(ResumeToken::decode(&text, &before), Some((token, true)));
         assert_eq!(ResumeToken::decode(&text, &during), Some((token, false)));

@@ -123,8 +123,8 @@ impl Auth {
         }
     }
 
-    /// Whether a node that missed no notice would have closed the login's sockets. The grant is not checked, because revoking an API key
-    /// closes no user's socket.
+    /// Whether a node that missed no notice would have closed the login's sockets. The grant is not checked, because reloading the API keys
+    /// closes the sockets of revoked ones.
     async fn has_ended(&self, user: UserId, login: LoginId) -> Result<bool, Error> {
         match self.login(user, login).await? {
             Some((session, _)) => Ok(session.record.revoked || self.is_disabled(user).await? || self.is_suspended(user).await?),

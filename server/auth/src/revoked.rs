@@ -1,11 +1,11 @@
-//! Pure. The logins whose unexpired access tokens must be rejected.
+//! Pure. The logins and API keys whose unexpired access tokens must be rejected.
 //!
-//! Nothing is evicted, so no number of revocations affects another login. The set is bounded by time instead: an entry lasts about ten
-//! minutes, and a user who has ended too many logins in that time cannot open another.
+//! Nothing is evicted, so no number of revocations affects another login. The set is bounded by time instead: a login's entry lasts about
+//! ten minutes, and a user who has ended too many logins in that time cannot open another.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use schema::{LoginId, UserId};
+use schema::{IntegrationId, LoginId, UserId};
 
 use super::token::ACCEPTED_FOR_MS;
 
@@ -20,6 +20,7 @@ pub struct Revoked {
     /// How many of each user's logins this node has ended in `period`.
     ended: HashMap<UserId, u32>,
     period: u64,
+    keys: HashSet<IntegrationId>,
 }
 
 impl Revoked {
@@ -35,6 +36,14 @@ impl Revoked {
 
     pub fn contains(&self, login: LoginId) -> bool {
         self.logins.contains(&login)
+    }
+
+    pub fn add_key(&mut self, key: IntegrationId) {
+        self.keys.insert(key);
+    }
+
+    pub fn contains_key(&self, key: IntegrationId) -> bool {
+        self.keys.contains(&key)
     }
 
     /// Removes what has expired, and returns the memory of a past burst.

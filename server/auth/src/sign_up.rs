@@ -5,14 +5,15 @@
 
 use schema::UserId;
 use schema::future::boxed;
-use schema::record::{Credential, Grant, Record, User};
-use schema::rest::{ServerSettings, SignUpMode};
-use store::{Expect, RecordsExt};
+use schema::record::{Credential, Grant, User};
+use schema::rest::SignUpMode;
+use store::Expect;
 use uuid::Uuid;
 
 use super::claims::FIRST_USER;
+use super::log_in::address_key;
 use super::metrics::metrics;
-use super::{Auth, Delegation, Error, Identity, Origin, SignUpPolicy, SignedIn, name};
+use super::{Auth, Delegation, Error, Identity, Origin, SignedIn, name, setup};
 
 pub struct NewUser {
     pub name: String,
@@ -21,63 +22,61 @@ pub struct NewUser {
     pub admin: bool,
 }
 
+/// Who creates an account.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Creator {
+    /// The first account becomes an administrator.
+    Operator,
+    /// The holder of the set-up link, who can create only the first administrator.
+    SetupLink,
+    /// Never creates an administrator.
+    Visitor,
+}
+
 impl Auth {
-    /// The restriction in `auth.signup`, which administrators cannot change.
-    pub fn locked_signup_mode(&self) -> Option<SignUpMode> {
-        match self.signup_policy() {
-            SignUpPolicy::Open => None,
-            SignUpPolicy::Invite => Some(SignUpMode::Invite),
-            SignUpPolicy::Closed => Some(SignUpMode::Closed),
-        }
-    }
-
-    /// Who may sign up now. It is not cached, so that a change holds on every node at once.
-    pub async fn signup_mode(&self) -> Result<SignUpMode, Error> {
-        if let Some(mode) = self.locked_signup_mode() {
-            return Ok(mode);
-        }
-        Ok(self.stored_signup_mode().await?.unwrap_or(SignUpMode::Open))
-    }
-
-    /// An administrator's choice.
-    pub(super) async fn stored_signup_mode(&self) -> Result<Option<SignUpMode>, Error> {
-        let settings = self.records().fetch::<ServerSettings>(ServerSettings::default().key()).await?;
-        Ok(settings.and_then(|(settings, _)| settings.signup))
-    }
-
     /// Errors: `Forbidden`, `Rule`, `NameTaken`, `Limited`, `Busy`.
     pub async fn sign_up(&self, request: schema::rest::SignUp, origin: Origin) -> Result<SignedIn, Error> {
         self.check_passwords_allowed()?;
+        let schema::rest::SignUp { name, display, password, invite, device: _, label: _ } = request;
+        let new = NewUser { name, display, password, admin: false };
+        if let Some(code) = invite.as_deref().filter(|code| setup::is_setup_code(code)) {
+            return boxed(self.sign_up_first_admin(code, new, origin)).await;
+        }
         let mode = self.signup_mode().await?;
         if mode == SignUpMode::Closed {
             return Err(Error::Forbidden("sign-up is closed; ask an administrator for an account"));
         }
-        let key = super::log_in::address_key(origin.address);
-        self.count(self.0.sign_ups, &key).await?;
-        let schema::rest::SignUp { name, display, password, invite, device: _, label: _ } = request;
+        self.count(self.0.sign_ups, &address_key(origin.address)).await?;
         let used = match mode {
             SignUpMode::Invite => Some(self.use_invite(invite.as_deref()).await?),
             SignUpMode::Open | SignUpMode::Closed => None,
         };
-        let added = self.add_signed_up_user(NewUser { name, display, password, admin: false }, || UserId(Uuid::now_v7())).await;
+        let added = self.add_signed_up_user(new, || UserId(Uuid::now_v7())).await;
         if let (Err(_), Some(invite)) = (&added, used) {
             self.refund_invite(invite).await?;
         }
         self.start_login(added?.id, origin).await
     }
 
-    /// Creates an account regardless of the sign-up policy. The first account becomes an administrator.
+    /// The link is the operator's, so the sign-up policy does not apply.
+    async fn sign_up_first_admin(&self, code: &str, new: NewUser, origin: Origin) -> Result<SignedIn, Error> {
+        self.count(self.0.sign_ups, &address_key(origin.address)).await?;
+        self.check_setup_code(code).await?;
+        let admin = self.add_user_with_id(new, Creator::SetupLink, || UserId(Uuid::now_v7())).await?;
+        self.start_login(admin.id, origin).await
+    }
+
+    /// Creates an account regardless of the sign-up policy. It is an administrator if there has been none.
     pub async fn add_user(&self, new: NewUser) -> Result<User, Error> {
-        self.add_user_with_id(new, false, || UserId(Uuid::now_v7())).await
+        self.add_user_with_id(new, Creator::Operator, || UserId(Uuid::now_v7())).await
     }
 
     pub(super) async fn add_signed_up_user(&self, new: NewUser, id: impl FnOnce() -> UserId) -> Result<User, Error> {
-        self.add_user_with_id(new, true, id).await
+        self.add_user_with_id(new, Creator::Visitor, id).await
     }
 
     /// `id` is called after hashing, because the time in the id dates the claim.
-    async fn add_user_with_id(&self, new: NewUser, is_sign_up: bool, id: impl FnOnce() -> UserId) -> Result<User, Error> {
-        let promote_first = !is_sign_up || !self.is_setup_closed().await?;
+    async fn add_user_with_id(&self, new: NewUser, creator: Creator, id: impl FnOnce() -> UserId) -> Result<User, Error> {
         name::check_username(&new.name)?;
         name::check_password(&new.name, &new.password)?;
         let mut display = name::check_display(&new.display)?;
@@ -90,13 +89,15 @@ impl Auth {
         let password_hash = self.hash_password(&new.password).await?;
         let id = id();
         let created_at = self.now();
-        if is_sign_up {
+        if creator == Creator::Visitor {
             self.check_new_names(id, &[new.name.clone(), display.clone()]).await?;
         }
         let Some(claim_version) = self.claim(&new.name, id).await? else { return Err(Error::NameTaken) };
-        let first = self.claim(FIRST_USER, id).await?;
-        let user =
-            User { id, name: new.name, display, admin: new.admin || (promote_first && first.is_some()), created_at, last_seen: None };
+        let first = if creator == Creator::Visitor { None } else { self.claim(FIRST_USER, id).await? };
+        if creator == Creator::SetupLink && first.is_none() {
+            return Err(setup::REFUSED);
+        }
+        let user = User { id, name: new.name, display, admin: new.admin || first.is_some(), created_at, last_seen: None };
         self.announce(id, features::webhooks::AccountChange::Created).await?;
         self.put(&Credential { user: id, password_hash, changed_at: created_at }, Expect::Absent).await?;
         self.index_new_user(&user).await?;
@@ -171,12 +172,18 @@ impl Auth {
 
     /// Like `start_login`, for a session with limited rights.
     pub async fn start_login_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
-        boxed(async move { self.start_login_with(self.new_grant(user, delegation).await?, user, origin).await }).await
+        boxed(async move { self.start_login_with(self.new_grant(user, delegation).await?, user, origin, false).await }).await
     }
 
-    pub(super) async fn start_login_with(&self, grant: Grant, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
+    pub(super) async fn start_login_with(
+        &self,
+        grant: Grant,
+        user: UserId,
+        origin: Origin,
+        from_provider: bool,
+    ) -> Result<SignedIn, Error> {
         let identity = Identity { user, login: schema::LoginId(Uuid::now_v7()), device: origin.device };
-        let signed_in = self.create_login(identity, &origin, grant).await?;
+        let signed_in = self.create_login(identity, &origin, grant, from_provider).await?;
         // Checked afterwards, because a concurrent disabling of the account may have missed this login.
         if let Err(error) = self.check_enabled(user).await {
             self.end_login(user, identity.login).await?;

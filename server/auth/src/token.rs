@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 
+use actors::worker_queue::Lease;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use base64::Engine;
@@ -11,7 +12,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation};
 use schema::record::SigningKey;
-use schema::{DeviceId, ErrorCode, LoginId, UserId};
+use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::metrics::metrics;
@@ -29,11 +30,11 @@ pub const AUDIENCE: &str = "hubbub";
 /// RFC 9068, 2.1: the type keeps any other signed object from being accepted as an access token.
 const TYPE: &str = "at+jwt";
 const BYTES_MAX: usize = 2048;
+const VERSION: u8 = 1;
 const SIGNING_FAILED: Error = Error::Broken("a token could not be signed");
 
 /// The `expires_in_s` of a new access token. It ends up to two minutes before the token does, so that clients that signed in together
 /// spread their refreshes and renewals.
-#[doc(hidden)]
 pub fn refresh_after_s() -> u32 {
     LIFE_S as u32 - rand::random_range(0..=REFRESH_SPREAD_S)
 }
@@ -48,14 +49,26 @@ pub struct Claims {
     pub iat: u64,
     pub nbf: u64,
     pub exp: u64,
-    /// The `exp` of the application's JWT that was exchanged for this token. Resume tokens end with it.
+    /// The `exp` of the application's JWT that was exchanged for this token, or the end of a provider's login. Resume tokens end with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resume_until: Option<u64>,
+    /// The API key that issued this token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<IntegrationId>,
+    /// 0 in a token from release 0.6.0, which never names its key.
+    #[serde(default)]
+    pub ver: u8,
 }
 
 impl Claims {
     pub fn identity(&self) -> Identity {
         Identity { user: self.sub, login: self.login, device: self.device }
+    }
+
+    /// `None` if the token is too old to state it.
+    pub fn lease(&self) -> Option<Lease> {
+        let expires_at = self.resume_until.map(|until| until.max(self.exp).saturating_mul(1000));
+        (self.ver > 0 || expires_at.is_some()).then_some(Lease { key: self.key, expires_at })
     }
 
     fn is_current(&self, now_s: u64) -> bool {
@@ -109,13 +122,14 @@ impl Keyring {
         self.strip_access_header(token).is_some()
     }
 
-    /// `now` is in milliseconds, `resume_until` in seconds.
-    pub fn sign(&self, identity: Identity, now: u64, resume_until: Option<u64>) -> Result<String, Error> {
+    /// `now` is in milliseconds.
+    pub fn sign(&self, identity: Identity, now: u64, lease: Lease) -> Result<String, Error> {
         let iat = now / 1000;
         let Identity { user: sub, login, device } = identity;
         let iss = self.issuer.clone();
         let aud = AUDIENCE.to_owned();
-        self.encode(&Claims { sub, login, device, iss, aud, iat, nbf: iat, exp: iat + LIFE_S, resume_until })
+        let resume_until = lease.expires_at.map(|at| at / 1000);
+        self.encode(&Claims { sub, login, device, iss, aud, iat, nbf: iat, exp: iat + LIFE_S, resume_until, key: lease.key, ver: VERSION })
     }
 
     pub(super) fn encode(&self, claims: &impl Serialize) -> Result<String, Error> {
@@ -231,7 +245,7 @@ mod tests {
         let key = generate_key(1).unwrap();
         let keyring = Keyring::new(std::slice::from_ref(&key), "hubbub").unwrap();
         let identity = Identity { user: UserId::default(), login: LoginId::default(), device: DeviceId::default() };
-        let token = keyring.sign(identity, jsonwebtoken::get_current_timestamp() * 1000, None).unwrap();
+        let token = keyring.sign(identity, jsonwebtoken::get_current_timestamp() * 1000, Lease::default()).unwrap();
         let decoded = jsonwebtoken::decode::<Claims>(&token, &keyring.verifying[&key.kid], &keyring.validation).unwrap();
         let claims = decoded.claims;
         assert_eq!(jsonwebtoken::encode(&decoded.header, &claims, &EncodingKey::from_ed_der(&key.pkcs8)).unwrap(), token);

@@ -4,6 +4,7 @@
 //! They share the signing keys with access tokens, but have their own type and audience, so neither is accepted as the other. A key
 //! rotation ends them when the old key is deleted, about eleven minutes later.
 
+use actors::worker_queue::Lease;
 use jsonwebtoken::{Algorithm, Validation};
 use schema::rest::ViewerToken;
 use schema::{ErrorCode, IntegrationId, RoomId, UserId};
@@ -33,34 +34,25 @@ struct Claims {
 
 impl Auth {
     /// The longest life that the API gives a viewer token.
-    #[doc(hidden)]
     pub const VIEWER_TOKEN_MAX_S: u32 = 86_400;
 
     /// Signs a token that is valid for at least `seconds`, and must end when the key is revoked. Errors: `Broken`.
-    #[doc(hidden)]
     pub fn issue_viewer_token_for_key(&self, room: RoomId, key: IntegrationId, seconds: u32) -> Result<ViewerToken, Error> {
-        self.sign_viewer_token(room, Some(key), seconds)
+        self.sign_room_token(TYPE, &Claims { key: Some(key), ..self.room_claims(room, seconds) })
     }
 
-    pub(crate) fn sign_viewer_token(&self, room: RoomId, key: Option<IntegrationId>, seconds: u32) -> Result<ViewerToken, Error> {
-        self.sign_room_token(TYPE, &Claims { key, ..self.room_claims(room, seconds) })
-    }
-
-    /// Returns the room that the token names, and the key that issued it. The caller must check that the room is open and the key is not
-    /// revoked. Errors: `Unauthenticated`, `TokenExpired`.
-    #[doc(hidden)]
-    pub fn read_viewer_token(&self, token: &str) -> Result<(RoomId, Option<IntegrationId>), ErrorCode> {
-        self.verify_room_token(TYPE, token).map(|claims| (claims.room, claims.key))
+    /// Returns the room that the token names, and its lease. The caller must check that the room is open and the key is not revoked.
+    /// Errors: `Unauthenticated`, `TokenExpired`.
+    pub fn read_viewer_token(&self, token: &str) -> Result<(RoomId, Lease), ErrorCode> {
+        self.verify_room_token(TYPE, token).map(|claims| (claims.room, Lease { key: claims.key, expires_at: Some(claims.exp * 1000) }))
     }
 
     /// Signs a token that identifies a signed-in viewer in the URL of a download.
-    #[doc(hidden)]
     pub fn issue_attachment_token(&self, room: RoomId, user: UserId) -> Result<ViewerToken, Error> {
         self.sign_room_token(ATTACHMENT_TYPE, &Claims { user: Some(user), ..self.room_claims(room, ATTACHMENT_LIFE_S) })
     }
 
     /// The caller must check that the user may still view the room. Errors: `Unauthenticated`, `TokenExpired`.
-    #[doc(hidden)]
     pub fn check_attachment_token(&self, token: &str, room: RoomId) -> Result<UserId, ErrorCode> {
         let claims = self.verify_room_token(ATTACHMENT_TYPE, token)?;
         claims.user.filter(|_| claims.room == room).ok_or(ErrorCode::Unauthenticated)

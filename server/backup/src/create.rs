@@ -19,7 +19,7 @@ use super::index::{self, Checksum, Index};
 use super::location::Staging;
 use super::plan::Plan;
 use super::storage::{DIRECTORY, existing_storage};
-use super::{Backup, Location, MANIFEST, PARALLEL_PARTS, Progress, Report, Request, STORE_FILES, require_all, status};
+use super::{Backup, LedgerKeeper, Location, MANIFEST, PARALLEL_PARTS, Progress, Report, Request, STORE_FILES, require_all, status};
 
 const NO_STORAGE: &str = "the data includes files, but their storage was not found; mount it, or restart this process with the nodes' \
     files.dir or files.s3_bucket, or with files.backup = false";
@@ -58,11 +58,26 @@ impl Backups {
         let attempt = status::Attempt(self.records.clone().filter(|_| !request.is_temporary && identity.is_some()));
         let result = self.write(request).boxed().await;
         attempt.finish(result.as_ref().is_ok_and(|report| report.missing.is_empty())).await;
-        result
+        let mut report = result?;
+        if let Some(keeper) = self.ledger_keeper().filter(|_| !request.is_temporary && !matches!(request.to, Location::Stream(_)))
+            && let Err(error) = keeper.start_beside(&request.to, &self.service(request)).boxed().await
+        {
+            report.warnings.push(format!("later erasures will not be recorded beside this backup: {error:#}"));
+        }
+        Ok(report)
+    }
+
+    /// `None` without access to the current data.
+    pub fn ledger_keeper(&self) -> Option<LedgerKeeper> {
+        Some(LedgerKeeper::new(self.records.clone()?, self.config.clone()))
+    }
+
+    fn service(&self, request: &Request) -> hubbub_config::Backup {
+        request.s3.clone().or(self.config.backup_service())
     }
 
     async fn write(&self, request: &Request) -> anyhow::Result<Report> {
-        let s3 = request.s3.clone().or(self.config.backup_service());
+        let s3 = self.service(request);
         let previous = match &request.previous {
             Some(previous) => previous_index(&request.to, previous, &s3).await?,
             None => Index::default(),

@@ -3,11 +3,12 @@
 //! A backup has the store's `journal` and `records`, the objects in `files/`, their checksums in `files.json`, and a `manifest`. The
 //! manifest is written last, and nothing is a backup without it.
 
-#[doc(hidden)]
 pub mod check;
 mod create;
 mod destination;
 mod index;
+mod ledger;
+mod ledger_keeper;
 mod location;
 mod plan;
 mod progress;
@@ -24,8 +25,9 @@ use serde::{Deserialize, Serialize};
 use store::BackupSummary;
 
 pub use create::Backups;
+pub use ledger::BackupLedger;
+pub use ledger_keeper::LedgerKeeper;
 pub use location::Location;
-#[doc(hidden)]
 pub use location::Staging;
 pub use progress::Progress;
 pub use source::Source;

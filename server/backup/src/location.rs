@@ -47,7 +47,6 @@ impl fmt::Display for Location {
 const STAGING_PREFIX: &str = "backup-staging-";
 
 /// A private directory in the data directory, which is removed on drop.
-#[doc(hidden)]
 pub struct Staging {
     directory: tempfile::TempDir,
     _lock: Lock,

@@ -24,6 +24,8 @@ pub struct Source {
     pub directory: PathBuf,
     /// Whether the backup is meant to hold the installation's files.
     pub has_files: bool,
+    /// When the backup was taken, as Unix time in milliseconds.
+    pub created_at: u64,
     rows: u64,
     objects: Storage,
     prefix: String,
@@ -61,12 +63,13 @@ impl Source {
             };
             let verified = directory.clone();
             let rows = tokio::task::spawn_blocking(move || store::embedded::verify_backup(&verified)).await??;
+            let created_at = store::embedded::check_manifest(&directory)?;
             let is_in_bucket = bucket.is_some();
             let (objects, prefix) = bucket.map_or_else(|| open_directory(&directory, 0).map(|objects| (objects, String::new())), Ok)?;
             let index = Index::read(&objects, &prefix).await?;
             ensure!(index.is_some() || !is_in_bucket, "{from} was written by an earlier release; download it and use the directory");
             let has_files = index.as_ref().map_or(config.files.backup || directory.join(DIRECTORY).is_dir(), |index| !index.is_omitted);
-            Ok(Self { directory, has_files, rows, objects, prefix, index, _staging: staging })
+            Ok(Self { directory, has_files, created_at, rows, objects, prefix, index, _staging: staging })
         })
         .await
     }

@@ -16,7 +16,6 @@ pub fn open_storage(config: &Config) -> anyhow::Result<Option<Storage>> {
 }
 
 /// Like `open_storage`, for commands that transfer all files. It waits for minutes on a slow or failing bucket.
-#[doc(hidden)]
 pub fn bulk_storage(config: &Config) -> anyhow::Result<Option<Storage>> {
     open_with(config, open_bucket)
 }
@@ -43,7 +42,6 @@ pub fn restore_target(config: &Config) -> anyhow::Result<Storage> {
 }
 
 /// The configured bucket or `files.dir` if an installation has used it, and may therefore still be running on it.
-#[doc(hidden)]
 pub async fn used_storage(config: &Config) -> anyhow::Result<Option<Storage>> {
     let is_configured = !config.files.s3_bucket.is_empty() || !config.files.dir.as_os_str().is_empty();
     let Some(storage) = existing_storage(config)?.filter(|_| is_configured) else { return Ok(None) };

@@ -9,7 +9,6 @@ use toml::{Table, Value};
 use super::Config;
 use super::discovery::OidcAdditions;
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Additions {
@@ -21,12 +20,8 @@ pub struct Additions {
     pub oidc: OidcAdditions,
     pub privacy: PrivacyAdditions,
     pub trace: TraceAdditions,
-    /// Not a key: the loader found no `auth.signup`, which `Config` cannot tell from `open`.
-    #[serde(skip)]
-    pub is_signup_unset: bool,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AuthAdditions {
@@ -40,7 +35,6 @@ pub struct AuthAdditions {
     pub claiming_issuers: Vec<String>,
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClusterAdditions {
@@ -102,7 +96,6 @@ impl ClusterAdditions {
     }
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CqlAdditions {
@@ -119,7 +112,6 @@ impl Default for CqlAdditions {
     }
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct EdgeAdditions {
@@ -133,7 +125,6 @@ impl Default for EdgeAdditions {
     }
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct LimitsAdditions {
@@ -149,7 +140,6 @@ impl Default for LimitsAdditions {
     }
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PrivacyAdditions {
@@ -170,7 +160,6 @@ impl Default for PrivacyAdditions {
     }
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TraceAdditions {

@@ -66,7 +66,6 @@ impl Assistant {
     }
 
     /// `None` if the assistant is off.
-    #[doc(hidden)]
     pub fn model(&self, outbound: &features::outbound::Outbound) -> Option<(Model, Reasoning)> {
         let model = Model {
             url: self.endpoint()?,

@@ -22,13 +22,11 @@ pub struct Backup {
 }
 
 impl Backup {
-    #[doc(hidden)]
     pub fn like(files: &Files) -> Self {
         let Files { s3_endpoint, s3_region, s3_access_key, s3_secret, s3_virtual_hosted, .. } = files.clone();
         Self { s3_endpoint, s3_region, s3_access_key, s3_secret, s3_virtual_hosted }
     }
 
-    #[doc(hidden)]
     pub fn or(self, fallback: Self) -> Self {
         if self == Self::default() { fallback } else { self }
     }
@@ -50,7 +48,6 @@ impl Backup {
 }
 
 impl Config {
-    #[doc(hidden)]
     pub fn backup_service(&self) -> Backup {
         self.backup.clone().or(Backup::like(&self.files))
     }

@@ -57,7 +57,6 @@ impl Default for Calls {
 }
 
 impl Calls {
-    #[doc(hidden)]
     pub fn livekit(&self, outbound: &features::outbound::Outbound) -> Option<LiveKit> {
         let api_url = if self.livekit_api_url.is_empty() { &self.livekit_url } else { &self.livekit_api_url };
         (!self.livekit_url.is_empty())

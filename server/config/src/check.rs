@@ -35,6 +35,9 @@ impl Config {
         self.check_auth()?;
         self.jwt.check()?;
         self.oidc.check()?;
+        if self.auth.signup != hubbub_auth::SignUpPolicy::Open {
+            self.oidc.check_public_providers()?;
+        }
         self.check_store()?;
         self.files.check()?;
         self.backup.check("backup")?;

@@ -23,6 +23,8 @@ pub struct Cql {
     pub password: String,
     /// CA certificate (PEM) of the database nodes. Empty: no TLS.
     pub tls_ca: PathBuf,
+    /// Run on a Cassandra whose commit log or Paxos settings can lose acknowledged messages, or cannot be read.
+    pub accept_data_loss: bool,
 }
 
 impl Default for Cql {
@@ -34,6 +36,7 @@ impl Default for Cql {
             user: String::new(),
             password: String::new(),
             tls_ca: PathBuf::new(),
+            accept_data_loss: false,
         }
     }
 }
@@ -47,6 +50,7 @@ impl Cql {
             password: self.password.clone(),
             authority: Some(self.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty()),
             within: Duration::from_millis(call_ms.into()),
+            accepts_data_loss: self.accept_data_loss,
             ..CqlConfig::new(self.contact_points.clone(), self.keyspace.clone())
         }
     }

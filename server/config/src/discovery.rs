@@ -7,7 +7,6 @@ use toml::{Table, Value};
 
 const KEY: &str = "discovery_url";
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OidcAdditions {

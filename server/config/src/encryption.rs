@@ -21,7 +21,9 @@ impl Encryption {
 
     /// Accepts both base64 alphabets, with or without padding.
     pub fn parse_key(text: &str) -> anyhow::Result<MasterKey> {
-        let text = text.trim_start_matches('\u{feff}').trim().trim_end_matches('=').replace('-', "+").replace('_', "/");
+        // A variable that was filled from a key file can start with that file's byte order mark.
+        let text = hubbub_credentials::decode_text(text.as_bytes())?;
+        let text = text.trim().trim_end_matches('=').replace('-', "+").replace('_', "/");
         let key = STANDARD_NO_PAD.decode(text).ok().and_then(|bytes| bytes.try_into().ok());
         key.ok_or_else(|| anyhow::anyhow!("expected 32 bytes in base64; create a key with `openssl rand -base64 32`"))
     }

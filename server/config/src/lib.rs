@@ -9,7 +9,6 @@ mod backup;
 mod calls;
 mod check;
 mod cluster;
-mod compat;
 mod cql;
 mod data;
 mod discovery;
@@ -27,7 +26,6 @@ mod privacy;
 mod redis;
 mod search;
 mod trace;
-#[doc(hidden)]
 pub mod trial;
 
 use std::collections::BTreeMap;
@@ -36,31 +34,26 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use features::tenants::{Contacts, Permission, Policy};
+use features::tenants::{Contacts, Directory, Permission, Policy};
 use hubbub_auth::{self as auth, SignUpPolicy};
 use ipnet::IpNet;
-use schema::rest::DirectoryScope;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::additions::merge;
 use crate::limits::Limits;
 
-#[doc(hidden)]
 pub use additions::{Additions, ClusterAdditions};
 pub use api_keys::ApiKeys;
 pub use assistant::Assistant;
 pub use backup::Backup;
 pub use calls::Calls;
 pub use cluster::Cluster;
-pub use compat::spelling::standard_key;
-pub use compat::without_additions::load;
 pub use cql::Cql;
 pub use data::{Backend, Rooms, Store};
 pub use encryption::Encryption;
 pub use files::Files;
 pub use hubbub_telemetry::logs::{Log, LogFormat};
-#[doc(hidden)]
 pub use load::load_with_additions;
 pub use load::{Error, FILE_VARIABLE};
 pub use notify::{Mail, Push};
@@ -135,26 +128,27 @@ pub struct Listen {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Auth {
-    /// Sign-up policy: `open`, `invite` or `closed`.
+    /// Sign-up policy: `auto`, `open`, `invite` or `closed`.
     ///
-    /// `invite` requires a code from `hubbub user invite` or `POST /v1/invites`. Create the first account with `hubbub user add`.
-    /// With `open`, administrators can restrict sign-up at run time; the other values override their choice.
-    /// While this key is unset, a new installation that an API key or an issuer set up accepts sign-ups only from the node's own machine.
+    /// With `auto` or `open`, administrators choose at run time; until they do, `auto` means `invite`. The other values override their
+    /// choice, and stay in force if the key is removed. `invite` requires a code from `hubbub user invite` or `POST /v1/invites`.
     #[schemars(with = "String")]
     pub signup: SignUpPolicy,
-    /// Which users a search finds: `all`, or `workspace` for those who share a workspace with the caller.
+    /// Which users a search finds: `auto`, `all`, or `workspace` for those who share a workspace with the caller.
     ///
-    /// Administrators always find all users. `auth.contacts` also restricts look-ups by user id.
+    /// With `auto`, a user of the server API, a JWT issuer or a tenant finds, and is found by, only those who share a room or workspace.
+    /// Only `all` lets other users look up such a user by ID. Administrators always find all users.
     #[schemars(with = "String")]
-    pub directory: DirectoryScope,
-    /// Whom a user can contact and look up: `all`, or `workspace` for those who share a workspace.
+    pub directory: Directory,
+    /// Whom a user can contact and look up: `auto`, `all`, or `workspace` for those who share a workspace.
     ///
-    /// It covers direct rooms, groups, invitations, searches, profiles and public keys. API keys and administrators can add any user.
+    /// It covers direct rooms, groups, invitations, searches, profiles and public keys. With `auto`, users whom `auth.directory` hides from
+    /// each other cannot add each other to rooms either. API keys and administrators can add any user.
     #[schemars(with = "String")]
     pub contacts: Contacts,
     /// The `iss` claim of access tokens. Changing it invalidates existing ones.
     pub issuer: String,
-    /// Days of inactivity after which a device must sign in again.
+    /// Days of inactivity after which a device must sign in again. A login from a sign-in provider ends this long after its sign-in.
     pub refresh_days: u32,
     /// How long a device may repeat a refresh whose response was lost. 0 disables this.
     ///
@@ -187,7 +181,7 @@ pub struct Edge {
     /// Additional allowed origins, as browsers send them (`https://chat.example.org`, `capacitor://localhost`), or wildcards.
     ///
     /// `https://*.example.org` allows every subdomain, and `*` allows every origin. A page that only a wildcard allows cannot use the
-    /// refresh cookie, and does not count as local for sign-up.
+    /// refresh cookie.
     pub origins: Vec<String>,
     /// Public origins of all nodes, for client failover. At most 64; the same on every node.
     ///
@@ -199,7 +193,7 @@ pub struct Edge {
     #[schemars(with = "Vec<String>")]
     pub trusted_proxies: Vec<IpNet>,
     /// I/O worker threads for client connections. 0: one per core.
-    pub lots: usize,
+    pub io_workers: usize,
 }
 
 /// End-to-end delivery checks between cluster nodes.
@@ -238,7 +232,6 @@ impl Default for Listen {
 
 impl Config {
     /// What users may do. The server API's users follow `jwt.deny`, unless their issuer has its own entry.
-    #[doc(hidden)]
     pub fn user_policy(&self) -> Policy {
         let mut denied: HashMap<String, Vec<Permission>> = HashMap::new();
         // Identities have the provider's own spelling of its issuer, with or without a final slash.
@@ -251,6 +244,13 @@ impl Config {
         }
         Policy { contacts: self.auth.contacts, denied, denied_by_default: self.jwt.deny.clone() }
     }
+
+    pub fn listing(&self) -> features::Listing {
+        let mut providers: Vec<String> = self.oidc.all().iter().map(|provider| provider.issuer.trim_end_matches('/').to_owned()).collect();
+        // An identity does not record how it signed in, so an issuer with both uses counts as an application.
+        providers.retain(|provider| self.jwt.all().iter().all(|entry| entry.issuer.trim_end_matches('/') != provider));
+        features::Listing { lists_everyone: self.auth.directory == Directory::All, providers }
+    }
 }
 
 impl Default for Auth {
@@ -258,8 +258,8 @@ impl Default for Auth {
         let auth = auth::Config::default();
         Self {
             signup: auth.signup,
-            directory: DirectoryScope::All,
-            contacts: Contacts::All,
+            directory: Directory::Auto,
+            contacts: Contacts::Auto,
             issuer: auth.issuer,
             refresh_days: auth.refresh_days,
             refresh_grace_s: u32::try_from(auth.refresh_grace_ms / 1000).unwrap_or(u32::MAX),
@@ -309,7 +309,6 @@ pub struct Loaded {
 
 impl Loaded {
     /// Renders TOML with the source of each key that was set. Secrets are redacted.
-    #[doc(hidden)]
     pub fn print_with(&self, additions: &Additions) -> String {
         self.print_sections(merge(&self.config, additions))
     }
@@ -322,9 +321,6 @@ impl Loaded {
                 let path = format!("{section}.{key}");
                 let shown = redacted(key, value.clone());
                 let source = self.sources.get(&path).map(|source| format!("  # {source}")).unwrap_or_default();
-                if standard_key(&section, key) != key {
-                    text.push_str(&format!("# Also spelled {}.\n", standard_key(&section, key)));
-                }
                 text.push_str(&format!("{key} = {shown}{source}\n"));
             }
             text.push('\n');
@@ -333,7 +329,6 @@ impl Loaded {
     }
 
     /// Renders JSON. Secrets are redacted.
-    #[doc(hidden)]
     pub fn to_json_with(&self, additions: &Additions) -> serde_json::Value {
         serde_json::to_value(redacted("", merge(&self.config, additions).into())).unwrap_or_default()
     }

@@ -75,9 +75,9 @@ pub struct Limits {
     /// Bytes queued per I/O worker. Beyond it, ephemeral events are dropped, then rooms are `behind`.
     ///
     /// This is a last resort. A worker that is late makes the node refuse posts long before the default is reached.
-    pub lot_inbox_bytes_max: usize,
+    pub worker_queue_bytes_max: usize,
     /// Bytes of a room's frames coalesced into one write.
-    pub joined_bytes_max: usize,
+    pub coalesce_bytes_max: usize,
     /// Deliveries in a large room before the I/O worker reads again.
     pub slice_members: usize,
     /// Longest time between two writes to the connections of a busy room. Smaller rooms use shorter ticks. 0 turns ticks off.
@@ -128,8 +128,8 @@ impl Default for Limits {
             outbox_bytes_max: 1024 * 1024,
             outbox_frames_max: 1_000,
             slow_ms: 10_000,
-            lot_inbox_bytes_max: 64 * 1024 * 1024,
-            joined_bytes_max: 16 * 1024,
+            worker_queue_bytes_max: 64 * 1024 * 1024,
+            coalesce_bytes_max: 16 * 1024,
             slice_members: 512,
             tick_ms: 250,
             memory_bytes: 0,

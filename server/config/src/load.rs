@@ -12,7 +12,6 @@ use toml::de::DeTable;
 use toml::{Table, Value};
 
 use super::additions::{Additions, merge, split};
-use super::compat::spelling::{released_key, standard_key};
 use super::implied::{self, Implied};
 use super::nearest::nearest;
 use super::{Config, Loaded};
@@ -22,6 +21,12 @@ pub const FILE_VARIABLE: &str = "HUBBUB_CONFIG";
 const PREFIX: &str = "HUBBUB_";
 const FILE_NAME: &str = "hubbub.toml";
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
+/// A section, a former key and its name now. An unknown variable only causes a warning, but one of these would drop a setting.
+const RENAMED: [(&str, &str, &str); 3] = [
+    ("edge", "lots", "io_workers"),
+    ("limits", "joined_bytes_max", "coalesce_bytes_max"),
+    ("limits", "lot_inbox_bytes_max", "worker_queue_bytes_max"),
+];
 
 /// Each message is one sentence that says what is wrong, where, and how to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -44,7 +49,6 @@ fn one_line(problem: &str) -> String {
 }
 
 /// An explicit `file` must exist. Without one, `hubbub.toml` in the working directory is read if it is present.
-#[doc(hidden)]
 pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<(Loaded, Additions), Error> {
     let mut loader = Loader { values: default_values(), sources: BTreeMap::new(), warnings: Vec::new() };
     let default = PathBuf::from(FILE_NAME);
@@ -53,8 +57,7 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
     }
     loader.read_environment(environment)?;
     loader.apply_implied()?;
-    let (config, mut additions) = loader.build()?;
-    additions.is_signup_unset = !loader.sources.contains_key("auth.signup");
+    let (config, additions) = loader.build()?;
     config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
     additions.oidc.check(&config.oidc).map_err(|(path, problem)| loader.invalid_key(path, problem))?;
     let auth = &additions.auth;
@@ -120,15 +123,15 @@ impl Loader {
             };
             for key in entries.keys() {
                 let at = key.span().start;
-                let typed = key.get_ref().as_ref();
-                let key = released_key(name, typed);
+                let key: &str = key.get_ref().as_ref();
+                if let Some((.., new)) = RENAMED.iter().find(|entry| (entry.0, entry.1) == (name, key)) {
+                    return Err(invalid(at, format!("rename \"{key}\" to \"{new}\"")));
+                }
                 if !known.contains_key(key) {
-                    return Err(invalid(at, unknown(typed, known.keys().map(|key| standard_key(name, key)), &format!("[{name}] key"))));
+                    return Err(invalid(at, unknown(key, known.keys().map(String::as_str), &format!("[{name}] key"))));
                 }
-                known.insert(key.to_owned(), given[name][typed].clone());
-                if self.sources.insert(format!("{name}.{key}"), location(at)).is_some() {
-                    return Err(invalid(at, format!("\"{}\" and \"{key}\" are the same key: keep one of them", standard_key(name, key))));
-                }
+                known.insert(key.to_owned(), given[name][key].clone());
+                self.sources.insert(format!("{name}.{key}"), location(at));
             }
         }
         Ok(())
@@ -139,18 +142,25 @@ impl Loader {
         let defaults = default_values();
         let variables: BTreeMap<String, String> =
             environment.filter(|(name, _)| name.starts_with(PREFIX) && name != FILE_VARIABLE).collect();
+        for (section, old, new) in RENAMED {
+            let old = variable(section, old);
+            if let Some((place, _)) = variables.get_key_value(&old).or_else(|| variables.get_key_value(&format!("{old}_FILE"))) {
+                let problem = format!("rename it to {}", place.replace(&old, &variable(section, new)));
+                return Err(Error::Wrong { place: place.clone(), problem });
+            }
+        }
         let mut unused: Vec<&String> = variables.keys().collect();
         for (section, known) in self.values.iter_mut().filter_map(|(name, value)| Some((name, value.as_table_mut()?))) {
             for (key, value) in known.iter_mut() {
-                let names = [key, standard_key(section, key)].map(|key| variable(section, key));
-                let is_for_key = |variable: &str| names.iter().any(|name| matches!(variable.strip_prefix(name), Some("" | "_FILE")));
+                let name = variable(section, key);
+                let is_for_key = |variable: &str| matches!(variable.strip_prefix(&name), Some("" | "_FILE"));
                 unused.retain(|variable| !is_for_key(variable));
                 let mut given = variables.iter().filter(|(variable, _)| is_for_key(variable));
                 let Some((source, text)) = given.next().map(|(variable, text)| (variable.clone(), text)) else { continue };
                 if let Some((other, _)) = given.next() {
                     return Err(Error::Wrong { place: source, problem: format!("{other} is set too: keep one of them") });
                 }
-                let text = if names.contains(&source) {
+                let text = if source == name {
                     text.clone()
                 } else {
                     let content = hubbub_credentials::read_text(Path::new(text));
@@ -162,9 +172,14 @@ impl Loader {
         }
         let names: Vec<String> = self.variables().collect();
         for variable in unused {
+            let meant = nearest(variable, names.iter().map(String::as_str));
+            let hint = meant.map(|name| format!(": did you mean {name}?")).unwrap_or_default();
+            // The typo may be in the section's name.
+            let is_near_miss = meant.is_some_and(|name| is_security_variable(name) && strsim::osa_distance(variable, name) <= 2);
+            if is_security_variable(variable) || is_near_miss {
+                return Err(Error::Wrong { place: variable.clone(), problem: format!("unknown variable{hint}") });
+            }
             // Only a warning, because orchestrators define such variables for a service named `hubbub`.
-            let hint = nearest(variable, names.iter().map(String::as_str));
-            let hint = hint.map(|name| format!(": did you mean {name}?")).unwrap_or_default();
             self.warnings.push(format!("ignoring unknown environment variable {variable}{hint}"));
         }
         Ok(())
@@ -186,7 +201,7 @@ impl Loader {
             .values
             .iter()
             .flat_map(|(section, value)| value.as_table().into_iter().flat_map(move |table| table.keys().map(move |key| (section, key))));
-        keys.map(|(section, key)| variable(section, standard_key(section, key)))
+        keys.map(|(section, key)| variable(section, key))
     }
 
     fn build(&self) -> Result<(Config, Additions), Error> {
@@ -205,10 +220,9 @@ impl Loader {
     }
 
     fn invalid_key(&self, path: &str, problem: String) -> Error {
-        let name = path.split_once('.').map_or(path.to_owned(), |(section, key)| format!("{section}.{}", standard_key(section, key)));
         let location = match self.sources.get(path) {
-            Some(source) => format!("{source}: {name}"),
-            None => name,
+            Some(source) => format!("{source}: {path}"),
+            None => path.to_owned(),
         };
         Error::Wrong { place: location, problem }
     }
@@ -216,6 +230,12 @@ impl Loader {
 
 fn variable(section: &str, key: &str) -> String {
     format!("{PREFIX}{section}_{key}").to_uppercase()
+}
+
+/// Whether ignoring the variable could drop an admission rule or an encryption key. Kubernetes' service links cannot.
+fn is_security_variable(name: &str) -> bool {
+    let is_service_link = name.contains("_PORT") || name.ends_with("_SERVICE_HOST");
+    !is_service_link && ["jwt", "oidc", "encryption"].iter().any(|section| name.starts_with(&variable(section, "")))
 }
 
 fn unknown<'a>(typed: &str, known: impl Iterator<Item = &'a str>, what: &str) -> String {
@@ -260,13 +280,13 @@ fn parse_like(like: &Value, text: &str) -> Result<Value, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load;
 
     fn read(text: &str, environment: &[(&str, &str)]) -> Result<Loaded, Error> {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("hubbub.toml");
         std::fs::write(&file, text).unwrap();
-        let loaded = load(Some(&file), environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        let variables = environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        let loaded = load_with_additions(Some(&file), variables).map(|(loaded, _)| loaded);
         let shorten = |text: String| text.replace(&file.display().to_string(), "hubbub.toml");
         loaded.map_err(|error| match error {
             Error::Wrong { place, problem } => Error::Wrong { place: shorten(place), problem },
@@ -338,7 +358,7 @@ mod tests {
         assert_eq!(error, "HUBBUB_LIMITS_HELLO_MS: \"soon\" is not a whole number");
         let error = load_error("[auth]\nsignup = \"friends\"\n", &[]);
         assert!(
-            error.contains("hubbub.toml:2: auth.signup: unknown variant `friends`, expected one of `open`, `invite`, `closed`"),
+            error.contains("hubbub.toml:2: auth.signup: unknown variant `friends`, expected one of `auto`, `open`, `invite`, `closed`"),
             "{error}"
         );
         let error = load_error("[listen]\nhttp = \"8080\"\n", &[]);
@@ -370,17 +390,10 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_accepted_in_either_spelling_but_not_both() {
-        for (key, variable) in [("io_workers", "HUBBUB_EDGE_LOTS"), ("lots", "HUBBUB_EDGE_IO_WORKERS")] {
-            let file = format!("[edge]\n{key} = 3\n");
-            assert_eq!(read(&file, &[]).unwrap().config.edge.lots, 3);
-            let loaded = read(&file, &[(variable, "5")]).unwrap();
-            assert_eq!((loaded.config.edge.lots, loaded.warnings.len()), (5, 0));
-        }
-        assert!(load_error("[edge]\nlots = 1\nio_workers = 1\n", &[]).ends_with("are the same key: keep one of them"));
-        let both = load_error("", &[("HUBBUB_EDGE_LOTS", "1"), ("HUBBUB_EDGE_IO_WORKERS", "1")]);
-        assert_eq!(both, "HUBBUB_EDGE_IO_WORKERS: HUBBUB_EDGE_LOTS is set too: keep one of them");
-        assert!(load_error("[edge]\nioworkers = 1\n", &[]).ends_with("did you mean \"io_workers\"?"));
+    fn a_former_key_is_rejected_with_its_new_name() {
+        assert_eq!(load_error("[edge]\nlots = 1\n", &[]), "hubbub.toml:2: rename \"lots\" to \"io_workers\"");
+        assert_eq!(load_error("", &[("HUBBUB_EDGE_LOTS", "1")]), "HUBBUB_EDGE_LOTS: rename it to HUBBUB_EDGE_IO_WORKERS");
+        assert!(read("[edge]\nio_workers = 3\n", &[]).unwrap().print_with(&Default::default()).contains("\nio_workers = 3"));
     }
 
     #[test]
@@ -402,20 +415,19 @@ mod tests {
     }
 
     #[test]
-    fn an_unset_signup_policy_differs_from_open() {
-        let is_unset = |name: &str| {
-            let (_, additions) = load_with_additions(None, [(name.to_owned(), "open".to_owned())].into_iter()).unwrap();
-            additions.is_signup_unset
-        };
-        assert!(is_unset("HUBBUB_AUTH_ISSUER"));
-        assert!(!is_unset("HUBBUB_AUTH_SIGNUP"));
-    }
-
-    #[test]
     fn an_unknown_variable_only_causes_a_warning() {
         let loaded = read("", &[("HUBBUB_LISTEN_HTP", "x"), ("HUBBUB_SERVICE_HOST", "10.0.0.1"), ("HOME", "/")]).unwrap();
         assert_eq!(loaded.warnings[0], "ignoring unknown environment variable HUBBUB_LISTEN_HTP: did you mean HUBBUB_LISTEN_HTTP?");
         assert_eq!(loaded.warnings.len(), 2);
+    }
+
+    #[test]
+    fn a_misspelt_rule_or_encryption_key_is_an_error() {
+        let error = load_error("", &[("HUBBUB_OIDC_ALOWED_GROUPS", "staff")]);
+        assert_eq!(error, "HUBBUB_OIDC_ALOWED_GROUPS: unknown variable: did you mean HUBBUB_OIDC_ALLOWED_GROUPS?");
+        for name in ["HUBBUB_JWT_ALLOWED_DOMAINS", "HUBBUB_ODIC_ALLOWED_GROUPS", "HUBBUB_ENCRYPTION_KEYFILE"] {
+            assert!(load_error("", &[(name, "x")]).starts_with(name));
+        }
     }
 
     #[test]
@@ -431,7 +443,7 @@ mod tests {
     #[test]
     fn the_printed_configuration_loads_unchanged() {
         let loaded = read("[auth]\nsignup = \"closed\"\n", &[("HUBBUB_NODE_DATA_DIR", "x y")]).unwrap();
-        let text = loaded.print();
+        let text = loaded.print_with(&Default::default());
         assert!(text.contains("data_dir = \"x y\"  # HUBBUB_NODE_DATA_DIR\n"), "{text}");
         assert_eq!(read(&text, &[]).unwrap().config, loaded.config);
     }

@@ -40,7 +40,6 @@ impl Outbound {
     }
 
     /// Applies `ca_file` to the SMTP, S3 and telemetry clients that this process creates later.
-    #[doc(hidden)]
     pub fn install_roots(&self) -> anyhow::Result<()> {
         if self.ca_file.as_os_str().is_empty() { Ok(()) } else { self.with_roots(outbound::set_extra_roots) }
     }

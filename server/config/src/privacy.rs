@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Privacy {
-    /// File that lists erased accounts, ideally on another disk. Empty means `erasures.jsonl` in `node.data_dir`.
+    /// File that lists erased accounts, for restores. Empty means `erasures.jsonl` in `node.data_dir`.
     pub ledger: PathBuf,
     /// Days after which audit entries are deleted. 0 keeps them forever.
     pub audit_days: u32,
@@ -18,6 +18,6 @@ pub struct Privacy {
 
 impl Privacy {
     pub fn ledger(&self, data_dir: &Path) -> Ledger {
-        Ledger { path: if self.ledger.as_os_str().is_empty() { data_dir.join("erasures.jsonl") } else { self.ledger.clone() } }
+        Ledger { path: if self.ledger.as_os_str().is_empty() { data_dir.join(Ledger::FILE_NAME) } else { self.ledger.clone() } }
     }
 }

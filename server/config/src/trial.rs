@@ -16,20 +16,17 @@ pub fn refuse_sharing(data_dir: &Path) -> anyhow::Result<()> {
 }
 
 impl Config {
-    #[doc(hidden)]
     pub fn is_trial(&self) -> bool {
         marker(&self.node.data_dir).exists()
     }
 
     /// The configuration that applies in `node.data_dir`.
-    #[doc(hidden)]
     pub fn effective(&self) -> Self {
         if self.is_trial() { self.isolated() } else { self.clone() }
     }
 
     /// Keeps all data in the data directory, and turns off every outside service except the identity providers, which users need to
     /// sign in. A section that is not named here gets its defaults.
-    #[doc(hidden)]
     pub fn isolated(&self) -> Self {
         let Self { node, listen, auth, jwt, oidc, api_keys, edge, store, encryption, rooms, limits, canary, log, .. } = self.clone();
         let mut config =

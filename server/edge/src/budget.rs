@@ -3,7 +3,6 @@
 /// The least memory that a WebSocket needs, including the kernel's share.
 const SOCKET_BYTES_MIN: u64 = 4 * 1024;
 
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnectionBudget {
     /// All client connections. The remaining files are for the store, other nodes, the admin port and outbound requests.

@@ -58,7 +58,6 @@ impl Certificates {
     }
 
     /// Like [`Self::load`], for the port on which a store process serves nodes.
-    #[doc(hidden)]
     pub fn load_for_store(chain: PathBuf, key: PathBuf) -> Result<Self, Error> {
         Self::load_for(Port::Store, chain, key)
     }
@@ -86,7 +85,6 @@ impl Certificates {
 
     /// Reloads the files when they change and on SIGHUP, until the future is dropped. SIGHUP is handled from this call on, also without
     /// certificates, because it would otherwise end the process.
-    #[doc(hidden)]
     pub fn watch(certificates: Option<Arc<Self>>) -> impl Future<Output = ()> + Send {
         let mut hangup = signal(SignalKind::hangup()).ok();
         async move {

@@ -12,8 +12,6 @@ use schema::wire::{DecodeError, Format};
 use schema::{ErrorCode, RoomSettings};
 use serde::Deserialize;
 
-pub use crate::compat::aliases::edge_decode::*;
-
 /// How an I/O worker accounts for an event before passing it on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EventPolicy {
@@ -109,6 +107,7 @@ pub fn event_policy(event: &ClientEvent) -> EventPolicy {
         ClientEvent::Rpc(e) => (Some(e.id), e.service == schema::draft::SERVICE),
         ClientEvent::Ping(e) => (Some(e.id), false),
         ClientEvent::Subscribe(e) => (Some(e.id), true),
+        ClientEvent::Renew(e) => (Some(e.id), true),
         ClientEvent::Unsubscribe(e) => (Some(e.id), false),
         // A dropped `show` would leave the client without typing and counts, and it would not know.
         ClientEvent::Show(_) => (None, false),

@@ -90,7 +90,6 @@ pub(crate) fn read_query(query: Option<&str>) -> Option<(u8, Option<u32>)> {
 }
 
 /// Returns the bearer token (RFC 6750, 2.1). It is never read from the query, where it would end up in logs.
-#[doc(hidden)]
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())

@@ -3,8 +3,6 @@
 //! A timer only triggers a check; the connection's state decides which deadline applies and whether it has passed. Timers therefore need no
 //! cancellation, and a connection that was active meanwhile is simply rescheduled.
 
-pub use crate::compat::aliases::edge_heartbeat::*;
-
 /// Time in steps of 32 ms since the node started. The range lasts four years.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tick(pub u32);

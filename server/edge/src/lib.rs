@@ -7,14 +7,13 @@ mod accept;
 pub(crate) mod addresses;
 mod budget;
 mod certificates;
-mod compat;
 pub mod decode;
-#[doc(hidden)]
 pub mod fallback;
 pub mod frame;
 pub mod handshake;
 pub mod heartbeat;
 mod keep_alive;
+mod leases;
 mod metrics;
 mod origin;
 pub mod outbox;
@@ -40,14 +39,12 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use schema::client::{ClientEvent, Hello, Subscribe};
+use schema::client::{ClientEvent, Hello, Renew, Subscribe};
 use schema::wire::Format;
 use schema::{ConnectionId, RoomId, UserId};
 
-pub use crate::compat::aliases::edge::*;
 pub use accept::{Listener, Secure};
 pub use addresses::Addresses;
-#[doc(hidden)]
 pub use budget::ConnectionBudget;
 pub use certificates::{Certificates, Error as CertificateError};
 pub use origin::Origins;
@@ -70,6 +67,12 @@ pub enum WorkerEvent {
         user: UserId,
         format: Format,
         event: ClientEvent,
+    },
+    /// `user` is `None` on an anonymous connection.
+    Renew {
+        connection: ConnectionId,
+        user: Option<UserId>,
+        request: Renew,
     },
     /// The worker (`lot`) has dropped `count` of the subscriptions to the room for which it received a `Join`.
     Left {
@@ -98,10 +101,10 @@ pub enum ViewerEvent {
 
 impl WorkerEvent {
     /// The I/O worker that sent it.
-    #[doc(hidden)]
     pub fn worker(&self) -> u16 {
         match self {
             Self::Hello { connection, .. } | Self::Event { connection, .. } | Self::Closed { connection, .. } => connection.lot,
+            Self::Renew { connection, .. } => connection.lot,
             Self::Viewer(ViewerEvent::Subscribe { connection, .. } | ViewerEvent::Read { connection, .. }) => connection.lot,
             Self::Left { lot: worker, .. } | Self::Viewer(ViewerEvent::Count { worker, .. }) => *worker,
         }

@@ -58,7 +58,6 @@ impl Origins {
 
     /// Like `allow`, without the wildcards. They cover pages that the operator does not control, which must get nothing that a browser
     /// grants by itself, such as its cookies.
-    #[doc(hidden)]
     pub fn allow_exactly<'a>(&self, origin: impl Iterator<Item = &'a [u8]>, host: Option<&str>) -> bool {
         is_allowed(self.0.iter().filter(|entry| matches!(entry, Entry::Exact { .. })), origin, host)
     }

@@ -11,8 +11,6 @@ use bytes::Bytes;
 
 use super::heartbeat::Tick;
 
-pub use crate::compat::aliases::edge_outbox::*;
-
 /// The `behind` notices that are queued at a time. Those of further rooms wait until the queue is empty.
 const NOTICES_AT_ONCE: usize = 32;
 

@@ -8,8 +8,6 @@ use fastwebsockets::unmask;
 use super::frame::{HEAD_BYTES_MAX, Head, Opcode, Violation, read_close, read_head};
 use super::heartbeat::Tick;
 
-pub use crate::compat::aliases::edge_parser::*;
-
 #[derive(Clone, Copy, Debug)]
 pub struct ParserLimits {
     pub message_bytes_max: usize,

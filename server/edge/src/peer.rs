@@ -15,7 +15,6 @@ pub struct Peer {
 
 impl Peer {
     /// Returns the client behind the trusted proxies.
-    #[doc(hidden)]
     pub fn resolve_proxies(self, headers: &HeaderMap, proxies: &[IpNet]) -> Self {
         let is_proxy = |address: IpAddr| proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()));
         if !is_proxy(self.address) {

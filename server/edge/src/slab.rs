@@ -11,6 +11,7 @@ use schema::wire::Format;
 use schema::{ConnectionId, UserId};
 
 use super::heartbeat::{Tick, Timer};
+use super::leases::KeyNumber;
 use super::outbox::Outbox;
 use super::parser::Parser;
 use super::rooms::Subscriptions;
@@ -70,6 +71,8 @@ pub struct ClientInfo {
     pub is_anonymous: bool,
     /// The connection has sent `show`.
     pub is_focused: bool,
+    /// The API key that issued the token of the connection's login.
+    pub key: Option<KeyNumber>,
 }
 
 impl Entry {
@@ -189,6 +192,6 @@ mod tests {
     #[test]
     fn a_connection_takes_64_bytes_of_the_slab() {
         assert!(size_of::<Entry>() <= 64, "{}", size_of::<Entry>());
-        assert!(size_of::<Option<ClientInfo>>() <= 36, "{}", size_of::<Option<ClientInfo>>());
+        assert!(size_of::<Option<ClientInfo>>() <= 40, "{}", size_of::<Option<ClientInfo>>());
     }
 }

@@ -113,7 +113,6 @@ impl Users {
     }
 
     /// Takes `tokens` whatever the limit, but leaves the user at most `overdraft_max_ms` beyond it.
-    #[doc(hidden)]
     pub fn charge(&self, user: UserId, tokens: u64, overdraft_max_ms: u64, now_ms: u64) {
         let mut shard = self.shard(user).lock();
         let limiter = &mut shard.users.entry(user).or_default().limiter;
@@ -123,7 +122,6 @@ impl Users {
     }
 
     /// The time until the user's charges are within the limit again.
-    #[doc(hidden)]
     pub fn overdraft_ms(&self, user: UserId, now_ms: u64) -> u64 {
         let shard = self.shard(user).lock();
         shard.users.get(&user).filter(|_| self.interval_ms > 0).map_or(0, |entry| entry.limiter.wait(self.burst_ms, now_ms))

@@ -115,7 +115,7 @@ impl IoWorkers {
             });
             let waker = handle.clone();
             let wake = move || waker.wake_after_ready_tasks();
-            prepared.queues.push(WorkerQueue::new(worker, limits.lot_inbox_bytes_max, wake));
+            prepared.queues.push(WorkerQueue::new(worker, limits.worker_queue_bytes_max, wake));
             prepared.polls.push(poll);
             prepared.handles.push(handle);
         }
@@ -145,7 +145,6 @@ impl IoWorkers {
         self.shared.connections.load(Ordering::Relaxed)
     }
     /// Counts the open connections that have received the response to their first message.
-    #[doc(hidden)]
     pub fn live_connections(&self) -> usize {
         self.shared.live_connections.load(Ordering::Relaxed)
     }
@@ -160,7 +159,6 @@ impl IoWorkers {
 
     /// Asks up to `count` idle clients to reconnect, at `origin` if they know it. They are taken evenly from all workers. It closes no
     /// connection.
-    #[doc(hidden)]
     pub fn move_idle_clients(&self, count: u32, origin: Option<&str>) {
         for handle in &self.handles {
             *handle.move_target.lock() = origin.map(str::to_owned);
@@ -202,7 +200,6 @@ impl IoWorkers {
 }
 
 impl Prepared {
-    #[doc(hidden)]
     #[must_use]
     pub fn with_signal_rate(self, signals_per_second: u32) -> Self {
         Self { signals_per_second, ..self }

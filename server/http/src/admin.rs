@@ -5,7 +5,7 @@ use axum::extract::State;
 use features::moderation::Moderation;
 use hubbub_admin::observe::ClusterView;
 use schema::UserId;
-use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, SignUpMode, UpdateServerSettings, UpdateUser};
+use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
 use super::identity::recovery::Revocation;
@@ -62,9 +62,8 @@ pub async fn settings(State(http): State<Http>, Service(moderation): Service<Mod
 }
 
 async fn with_configuration(http: &Http, stored: ServerSettings) -> Result<ServerSettings, Problem> {
-    let locked = http.0.auth.locked_signup_mode();
-    let default = http.0.auth.is_signup_local_only().await?.then_some(SignUpMode::Closed);
-    Ok(ServerSettings { signup: locked.or(stored.signup).or(default), signup_locked: locked.is_some(), ..stored })
+    let auth = &http.0.auth;
+    Ok(ServerSettings { signup: Some(auth.signup_mode().await?), signup_locked: auth.locked_signup_mode().is_some(), ..stored })
 }
 
 pub async fn update_settings(

@@ -12,7 +12,6 @@ use hubbub_auth::{Error, Origin, SignedIn, TICKET_S, is_link_code, refresh_after
 use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
-use super::peer::IsLocal;
 use super::request::{Body, Caller, bearer};
 use super::{Http, Peer, Problem, cookie, invite_accept};
 
@@ -23,7 +22,7 @@ pub struct ClientInfo {
     peer: Peer,
     /// Whether the client cannot use the refresh cookie.
     pub(super) is_native: bool,
-    /// Whether only a wildcard allows the page. It cannot use, set or clear the cookie, or create the first account.
+    /// Whether only a wildcard allows the page. It cannot use, set or clear the cookie.
     is_from_wildcard: bool,
     headers: HeaderMap,
 }
@@ -60,18 +59,7 @@ impl ClientInfo {
     }
 }
 
-pub(crate) async fn sign_up(
-    State(http): State<Http>,
-    client: ClientInfo,
-    IsLocal(is_local): IsLocal,
-    Body(body): Body<SignUp>,
-) -> Result<Response, Problem> {
-    http.0.auth.check_signup_source(is_local).await?;
-    // The first account becomes the administrator, and any site that the operator visits may match a wildcard.
-    if client.is_from_wildcard && http.0.auth.is_setup_required().await? {
-        let detail = "an origin that only a wildcard allows cannot create the first account; use the web client or `hubbub user add`";
-        return Err(Problem::new(ErrorCode::Forbidden, detail));
-    }
+pub(crate) async fn sign_up(State(http): State<Http>, client: ClientInfo, Body(body): Body<SignUp>) -> Result<Response, Problem> {
     let origin = client.origin(body.device, body.label.clone());
     let signed_in = if body.invite.as_deref().is_some_and(is_link_code) {
         invite_accept::sign_up(http.clone(), body, origin).await?
@@ -161,8 +149,9 @@ pub async fn reset_password(State(http): State<Http>, Body(body): Body<ResetPass
     }
 }
 
-pub async fn ticket(State(http): State<Http>, Caller(who): Caller) -> Result<Json<Ticket>, Problem> {
-    Ok(Json(Ticket { ticket: http.0.auth.ticket(who).await?, expires_in_s: TICKET_S }))
+pub async fn ticket(State(http): State<Http>, _: Caller, headers: HeaderMap) -> Result<Json<Ticket>, Problem> {
+    let access = http.0.auth.check_access(bearer(&headers).ok_or(ErrorCode::Unauthenticated)?).await?;
+    Ok(Json(Ticket { ticket: http.0.auth.ticket(access).await?, expires_in_s: TICKET_S }))
 }
 
 pub(super) fn tokens(http: &Http, client: &ClientInfo, signed_in: SignedIn, as_cookie: bool) -> Response {

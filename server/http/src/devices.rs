@@ -13,7 +13,7 @@ pub async fn list(State(http): State<Http>, Caller(who): Caller) -> Result<Json<
 }
 
 pub async fn sign_out_others(State(http): State<Http>, Caller(who): Caller) -> Result<StatusCode, Problem> {
-    http.0.auth.log_out_all(who.user, Some(who.login)).await?;
+    http.0.auth.revoke_others(who).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

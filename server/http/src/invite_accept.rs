@@ -16,17 +16,12 @@ use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
 use schema::{ErrorCode, Role, RoomId, UserId};
 
 use super::invite_links::retain_if_authorized;
-use super::peer::IsLocal;
 use super::request::{Body, Caller, Key};
 use super::{Http, Problem};
 
 const INVALID: &str = "this invitation link is invalid, expired or used up; ask for a new one";
 
-pub(crate) async fn preview(
-    State(http): State<Http>,
-    IsLocal(is_local): IsLocal,
-    Body(body): Body<InviteCode>,
-) -> Result<Json<InvitePreview>, Problem> {
+pub(crate) async fn preview(State(http): State<Http>, Body(body): Body<InviteCode>) -> Result<Json<InvitePreview>, Problem> {
     let (link, workspace_name) = resolve(&http, &body.code).await?;
     if link.is_used_up() {
         return Err(Problem::new(ErrorCode::NotFound, INVALID));
@@ -37,7 +32,7 @@ pub(crate) async fn preview(
         inviter: http.0.auth.profile(link.created_by).await?.display,
         role: link.role,
         expires_at: link.expires_at,
-        allows_signup: http.0.auth.link_allows_signup_for(&link, is_local).await?,
+        allows_signup: http.0.auth.link_allows_signup(&link).await?,
     }))
 }
 

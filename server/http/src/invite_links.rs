@@ -102,7 +102,7 @@ async fn check_channel(http: &Http, user: UserId, workspace: RoomId, channel: Ro
 
 async fn describe(http: &Http, link: InviteLink) -> Result<WorkspaceInvite, Problem> {
     // The link is for other people, wherever its creator is.
-    let allows_signup = http.0.auth.link_allows_signup_for(&link, false).await?;
+    let allows_signup = http.0.auth.link_allows_signup(&link).await?;
     let InviteLink { workspace, id, role, channels, note, created_by, created_at, expires_at, uses_max, used_by, code_hash: _ } = link;
     let uses = u32::try_from(used_by.len()).unwrap_or(uses_max);
     Ok(WorkspaceInvite { id, workspace, role, channels, note, created_by, created_at, expires_at, uses, uses_max, allows_signup })

@@ -14,7 +14,6 @@ mod body;
 mod calls;
 mod channel_preview;
 mod channels;
-mod compat;
 mod cookie;
 mod cors;
 mod devices;
@@ -82,13 +81,10 @@ use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::Semaphore;
 
-pub use compat::problem as released;
-#[doc(hidden)]
 pub use integration::ServerApi;
 pub use peer::Peer;
 pub use problem::Problem;
 pub use service::Services;
-#[doc(hidden)]
 pub use work::{Demand, Turn, WorkLimits};
 
 use ack::Ack;
@@ -167,7 +163,6 @@ impl Http {
     }
 
     /// Shares the users' limits with the node's socket reads. It has no effect after the first request.
-    #[doc(hidden)]
     pub fn with_work_limits(self, work: WorkLimits) -> Self {
         let _ = self.0.work.set(work);
         self

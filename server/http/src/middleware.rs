@@ -173,7 +173,8 @@ fn add_headers(headers: &mut HeaderMap, peer: Peer, is_api: bool, id: &RequestId
         set(header::STRICT_TRANSPORT_SECURITY, "max-age=31536000");
     }
     if is_api {
-        set(header::CACHE_CONTROL, "no-store");
+        // Some CDNs store every response that is not `private`.
+        set(header::CACHE_CONTROL, "private, no-store");
     }
     id.add_to_response(headers);
 }

@@ -4,13 +4,12 @@ use axum::Json;
 use axum::extract::State;
 use schema::rest::ServerInfo;
 
-use super::peer::IsLocal;
 use super::{Http, Problem};
 
-pub(crate) async fn info(State(http): State<Http>, IsLocal(is_local): IsLocal) -> Result<Json<ServerInfo>, Problem> {
+pub(crate) async fn info(State(http): State<Http>) -> Result<Json<ServerInfo>, Problem> {
     Ok(Json(ServerInfo {
         setup_required: http.0.auth.is_setup_required().await?,
-        signup: http.0.auth.signup_mode_for(is_local).await?,
+        signup: http.0.auth.signup_mode().await?,
         directory: http.0.directory,
         sso: http.0.auth.sso().cloned(),
     }))

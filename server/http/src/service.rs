@@ -139,7 +139,6 @@ impl<T: Field> FromRequestParts<Http> for Service<T> {
 
 impl Http {
     /// Enables the routes of all features. Only the first call of this or of `with_services` has an effect.
-    #[doc(hidden)]
     pub fn with_features(self, services: Services) -> Self {
         let _ = self.0.services.set(services.into());
         self

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
-use hubbub_auth::{Identity, UserOrder, UserQuery, profile_of};
+use hubbub_auth::{Identity, profile_of};
 use schema::record::Extended;
 use schema::rest::{Affiliations, FullProfile, FullProfiles, Profile, ProfileChanges, UserProfile};
 use schema::{ErrorCode, RoomId, UserId, limits};
@@ -44,7 +44,7 @@ pub struct UsersQuery {
     workspace: Option<RoomId>,
 }
 
-/// Look-up by id ignores the directory scope: clients need the names of former members to show their messages.
+/// A look-up by id finds more users than a search, because clients need the names of former members to show their messages.
 pub async fn users(
     State(http): State<Http>,
     Caller(who): Caller,
@@ -57,9 +57,8 @@ pub async fn users(
             if let Some(tenants) = http.enabled::<Tenants>() {
                 tenants.require(who.user, Permission::SearchDirectory).await?;
             }
-            let among = directory::visible_users(&http, who, query.workspace, &text).await?;
             let limit = query.limit.unwrap_or(LIMIT_DEFAULT).min(limits::PAGE_MAX);
-            let users = http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;
+            let users = Box::pin(directory::search(&http, who, query.workspace, &text, limit)).await?;
             users.into_iter().map(profile_of).collect()
         }
         _ => return Err(Problem::new(ErrorCode::BadRequest, "pass exactly one of `ids` and `q`")),

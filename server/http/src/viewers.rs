@@ -77,11 +77,11 @@ async fn holder_of(http: &Http, viewers: &Viewers, room: RoomId, token: &str) ->
 }
 
 async fn check_viewer_token(http: &Http, viewers: &Viewers, room: RoomId, token: &str) -> Result<(), Problem> {
-    let (granted, issuer) = http.0.auth.read_viewer_token(token).map_err(invalid_token)?;
+    let (granted, lease) = http.0.auth.read_viewer_token(token).map_err(invalid_token)?;
     if granted != room {
         return Err(invalid_token(ErrorCode::Unauthenticated));
     }
-    Ok(viewers.tokens.check_issuer(issuer).await?)
+    Ok(viewers.check_issuer(lease.key).await?)
 }
 
 fn invalid_token(code: ErrorCode) -> Problem {

@@ -65,7 +65,6 @@ impl Health {
         self.0.ready.write().push((name, Box::new(check)));
     }
     /// Returns a function that says whether the named readiness check passes. It does not keep the checked components alive.
-    #[doc(hidden)]
     pub fn readiness_of(&self, name: &'static str) -> impl Fn() -> bool + Send + Sync + use<> {
         let inner = Arc::downgrade(&self.0);
         move || inner.upgrade().is_some_and(|inner| inner.ready.read().iter().all(|(other, check)| *other != name || check().is_ok()))
@@ -84,7 +83,6 @@ impl Health {
     pub fn add_limitation(&self, name: &str, description: &str) {
         self.0.limitations.write().push(format!("{name}: {description}"));
     }
-    #[doc(hidden)]
     pub fn remove_limitation(&self, name: &str) {
         let prefix = format!("{name}: ");
         self.0.limitations.write().retain(|limitation| !limitation.starts_with(&prefix));

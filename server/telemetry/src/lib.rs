@@ -1,16 +1,13 @@
 //! Logs, metrics, traces and health probes. Imports no other layer of the server.
 
-mod compat;
 mod exposition;
 pub mod health;
 pub mod logs;
-#[doc(hidden)]
 pub mod memory;
 pub mod metrics;
 mod time;
 pub mod traces;
 
-#[doc(hidden)]
 pub use exposition::by_label;
 pub use exposition::sums;
 pub use time::date_time;

@@ -13,8 +13,6 @@ use tokio::time::Instant;
 use super::exposition::set_value;
 use super::{VERSION, sums};
 
-pub use crate::compat::aliases::telemetry_metrics::*;
-
 static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
 
 /// Without upkeep, histograms grow without limit.
@@ -50,7 +48,6 @@ pub fn refresh() {
 }
 
 /// Renders the current values in Prometheus's text format.
-#[doc(hidden)]
 pub fn page(handle: &PrometheusHandle) -> String {
     refresh();
     let mut page = handle.render();
@@ -64,7 +61,6 @@ pub fn current_values(handle: &PrometheusHandle, names: &[String]) -> Vec<(Strin
     sums(&page(handle), names)
 }
 
-#[doc(hidden)]
 pub fn cpu_seconds() -> f64 {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     time.tv_sec as f64 + time.tv_nsec as f64 / 1e9

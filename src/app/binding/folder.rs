@@ -48,8 +48,12 @@ pub fn save_offline_write(data_dir: &Path, known: &KnownStore) -> io::Result<()>
 
 /// Returns whether there was a record.
 pub fn forget_offline_write(data_dir: &Path) -> anyhow::Result<bool> {
-    let file = data_dir.join(OFFLINE_WRITE);
-    match fs::remove_file(&file) {
+    remove(&data_dir.join(OFFLINE_WRITE))
+}
+
+/// Returns whether the file existed.
+pub(super) fn remove(file: &Path) -> anyhow::Result<bool> {
+    match fs::remove_file(file) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error).with_context(|| format!("cannot delete {}", file.display())),

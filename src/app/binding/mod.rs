@@ -2,6 +2,7 @@
 //! before it changes any data.
 
 pub mod claim;
+pub mod embedded;
 pub mod folder;
 mod rules;
 
@@ -55,7 +56,10 @@ pub async fn read_identity(mut records: Arc<dyn Records>, config: &Config) -> an
 pub async fn admit(records: Arc<dyn Records>, config: &Config) -> anyhow::Result<StoreIdentity> {
     loop {
         let found = read_identity(records.clone(), config).await?;
-        check_node(found.as_ref().map(|(identity, _)| identity), config).await?;
+        let store = found.as_ref().map(|(identity, _)| identity);
+        ensure_complete(store, &data::describe_location(config))?;
+        Box::pin(embedded::ensure_not_hidden(store, config)).await?;
+        check_node(store, config).await?;
         let (identity, expect) = found.unwrap_or_else(|| (StoreIdentity::generate(), Expect::Absent));
         if expect != Expect::Absent || identity.write(&*records, expect).await? {
             return Ok(identity);
@@ -161,6 +165,7 @@ pub async fn record_source(source: &dyn Records, data_dir: &Path) -> anyhow::Res
 
 /// Makes the existing copies of the embedded store outdated. It must precede an offline command's changes.
 pub async fn record_offline_write(records: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
+    embedded::remember(data_dir)?;
     let Some((identity, _)) = StoreIdentity::read(records).await? else { return Ok(()) };
     let known = KnownStore::new(&identity, data_dir.display().to_string(), false, actors::now_ms());
     // The command may be the one that frees a full disk.
@@ -177,6 +182,9 @@ pub async fn record_store(member: &Member, records: &dyn Records, config: &Confi
         && let Err(error) = identity.write(records, expect).await
     {
         tracing::warn!(%error, "cannot record the embedded store's identity; the next start tries again");
+    }
+    if config.store.backend == Backend::Embedded {
+        embedded::remember(&config.node.data_dir)?;
     }
     let folder = cluster_folder(&config.node.data_dir);
     let mut state = member.membership().watch();

@@ -32,7 +32,7 @@ impl KnownStore {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Stay,
-    /// The node's data lives on in this store, or remains on its own disk. It may leave its cluster for the store's.
+    /// The node's data lives on in this store, or was checked by [`super::embedded`]. It may leave its cluster for the store's.
     Leave,
     /// The node has served its embedded store since this copy of it was made.
     OutdatedCopy,

@@ -27,7 +27,6 @@ use crate::telemetry::health::Health;
 pub use crate::admin::cluster::{
     ClusterHandle, MembershipHistory, NodeEntry, Overview, StandaloneReason, command, format_time, overview_of, record_history,
 };
-pub use crate::compat::aliases::app_cluster::*;
 pub use invite::Invites;
 
 /// Returns the directory of the node's cluster keys and Raft log.

@@ -15,8 +15,6 @@ use tokio::sync::{Notify, mpsc};
 use super::StandaloneReason;
 use crate::app::binding::claim::is_superseded;
 
-pub use crate::compat::aliases::app_cluster_placement::*;
-
 /// How long a slot's owner prepares for a handover. The new owner recovers unfinished work from the journal.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long shutdown waits for other nodes to take all slots.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::ViewerRequest;
-use actors::worker_queue::WorkerCommand;
+use actors::worker_queue::{Lease, WorkerCommand};
 use features::viewers::Viewer;
 use schema::client::{Messages, Subscribe};
 use schema::server::Refusal;
@@ -16,9 +16,6 @@ impl Dispatcher {
     pub(super) fn dispatch_viewer_event(self: &Arc<Self>, event: ViewerEvent) {
         match event {
             ViewerEvent::Subscribe { connection, user, is_first, request } => {
-                if request.token.is_some() {
-                    self.viewers.tokens.track(connection);
-                }
                 let this = self.clone();
                 self.spawn_for(connection, async move {
                     match this.subscribe(connection, user, request).await {
@@ -39,19 +36,19 @@ impl Dispatcher {
     }
 
     async fn subscribe(&self, connection: ConnectionId, user: Option<UserId>, request: Subscribe) -> Result<(), Refusal> {
-        let room = self.requested_room(connection, user, &request).await?;
-        let viewer = Viewer { user, has_token: request.token.is_some() };
+        let (room, lease) = self.requested_room(user, &request).await?;
+        let viewer = Viewer { user, has_token: lease.is_some() };
         self.viewers.refusals.wait(viewer, room).await;
         let Subscribe { id, after, .. } = request;
-        let started = self.start_viewing(ViewerRequest { connection, id, room, user, has_token: viewer.has_token, after }).await;
+        let started = self.start_viewing(ViewerRequest { connection, id, room, user, lease, after }).await;
         if started.as_ref().is_err_and(|refusal| refusal.code == ErrorCode::NotFound) {
             self.viewers.refusals.record(viewer, room);
         }
         started
     }
 
-    /// Also checks that the request's viewer token, if any, is valid for that room.
-    async fn requested_room(&self, connection: ConnectionId, user: Option<UserId>, request: &Subscribe) -> Result<RoomId, Refusal> {
+    /// Also returns the lease of the request's viewer token, if it has one.
+    async fn requested_room(&self, user: Option<UserId>, request: &Subscribe) -> Result<(RoomId, Option<Lease>), Refusal> {
         let refusal = |code, message: &str| Refusal { message: message.to_owned(), ..Refusal::new(request.id, code) };
         let failed = |error: features::Error| Refusal::new(request.id, error.code);
         let token = request.token.as_deref().map(|token| self.auth.read_viewer_token(token));
@@ -61,21 +58,28 @@ impl Dispatcher {
             (None, Some(name), _) => self.tenants.room_named(user, name).await.map_err(failed)?,
             _ => return Err(refusal(ErrorCode::BadRequest, "fields `room`, `name`: specify exactly one")),
         };
+        let Some(token) = token else { return Ok((room, None)) };
+        let lease = self.viewer_lease(room, token).await.map_err(|refusal| Refusal { id: request.id, ..refusal })?;
+        Ok((room, Some(lease)))
+    }
+
+    /// Checks that a viewer token, as `Auth` has read it, is valid for the room. The caller sets the refusal's request ID.
+    pub(super) async fn viewer_lease(&self, room: RoomId, token: Result<(RoomId, Lease), ErrorCode>) -> Result<Lease, Refusal> {
+        let refusal = |code, message: &str| Refusal { message: message.to_owned(), ..Refusal::new(0, code) };
         match token {
-            None => Ok(room),
-            Some(Ok((granted, issuer))) if granted == room => {
-                self.viewers.tokens.admit(connection, issuer).await.map_err(|error| refusal(error.code, &error.detail))?;
-                Ok(room)
+            Ok((granted, lease)) if granted == room => {
+                self.viewers.check_issuer(lease.key).await.map_err(|error| refusal(error.code, &error.detail))?;
+                Ok(lease)
             }
-            Some(Ok(_)) => Err(refusal(ErrorCode::Unauthenticated, "field `token`: it is for another room")),
-            Some(Err(code)) => Err(refusal(code, "field `token`: the viewer token is invalid or has expired; request a new one")),
+            Ok(_) => Err(refusal(ErrorCode::Unauthenticated, "field `token`: it is for another room")),
+            Err(code) => Err(refusal(code, "field `token`: the viewer token is invalid or has expired; request a new one")),
         }
     }
 
     async fn start_viewing(&self, request: ViewerRequest) -> Result<(), Refusal> {
-        let ViewerRequest { id, room, user, has_token, .. } = request;
+        let ViewerRequest { id, room, user, lease, .. } = request;
         if let Some(user) = user {
-            if !has_token && self.tenants.hides(user, room).await.map_err(|error| Refusal::new(id, error.code))? {
+            if lease.is_none() && self.tenants.hides(user, room).await.map_err(|error| Refusal::new(id, error.code))? {
                 return Err(Refusal::new(id, ErrorCode::NotFound));
             }
             // Loads the room's tenant, so that a ban in that tenant finds this subscription.

@@ -14,7 +14,6 @@ use crate::config::limits::Limits;
 use crate::telemetry::memory as system;
 
 pub use self::core::{Core, Level, Measures, Thresholds};
-pub use crate::compat::aliases::app_memory::*;
 
 /// Returns the configured memory limit, or else the system's.
 pub fn limit_bytes(limits: &Limits) -> u64 {

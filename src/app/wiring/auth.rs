@@ -17,7 +17,6 @@ use store::Records;
 
 use super::context::Wiring;
 use crate::app::data;
-use crate::app::signup::{self, SignUpWarning};
 use crate::auth::issuer::OidcProviders;
 use crate::auth::{self, Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
 use crate::config::Config;
@@ -55,18 +54,17 @@ pub async fn start(cx: &mut Wiring<'_>, parts: Parts<'_>) -> anyhow::Result<Auth
             providers: provider_issuers(config),
             permitted: cx.additions.auth.linking_issuers.clone(),
             claiming: cx.additions.auth.claiming_issuers.clone(),
+            default_issuer: config.jwt.issuer.clone(),
         },
-        is_signup_unset: cx.additions.is_signup_unset,
         serving: Some(serving),
     };
     let auth = Auth::start(records, cx.ephemeral.clone(), config.auth.settings(), dependencies).await?;
     data::until_writable(|| replace_inherited_keys(&auth)).await?;
     let refusing = auth.clone();
     node.on_revoked(move |login| refusing.apply_remote_revocation(login));
-    signup::restrict_for_issuers(config, &auth).await?;
-    if cx.additions.is_signup_unset {
-        let warning = SignUpWarning::start(auth.clone(), cx.health.clone()).boxed().await;
-        cx.tasks.spawn(warning.run().boxed());
+    // A node must start on a full disk too.
+    if let Err(error) = auth.store_signup_policy().boxed().await {
+        tracing::warn!(%error, "cannot store the sign-up policy; the next start tries again");
     }
     cx.tasks.spawn(features::jobs::run(queue, NoticeMailer { auth: auth.clone(), notifier: notifier.clone() }).boxed());
     Ok(auth)
@@ -83,14 +81,16 @@ pub async fn offline(config: &Config, host: Host, records: Arc<dyn Records>) -> 
         notice_queue: has_mail(config).then(|| notice_queue(host.clone())),
         host,
         policy: SignInPolicy::default(),
-        linking: LinkingPolicy { providers: provider_issuers(config), ..LinkingPolicy::default() },
-        is_signup_unset: false,
+        linking: LinkingPolicy {
+            providers: provider_issuers(config),
+            default_issuer: config.jwt.issuer.clone(),
+            ..LinkingPolicy::default()
+        },
         serving: None,
     };
     let ephemeral = Arc::new(store::ephemeral::Memory::default());
     let auth = Auth::start(records, ephemeral, config.auth.settings(), dependencies).await?;
     replace_inherited_keys(&auth).await?;
-    signup::restrict_for_issuers(config, &auth).await?;
     Ok(auth)
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use anyhow::Context;
 use features::bots::Bots;
 use features::commands::{Commands, Invite, Me, Shrug};
@@ -16,6 +17,7 @@ use hubbub_http::ServerApi;
 
 use super::context::Wiring;
 use crate::admin::canary::{is_canary, is_canary_room};
+use crate::auth::Auth;
 
 const LOAD_RETRIES: usize = 30;
 const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -67,6 +69,15 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
     commands.register(Arc::new(Me));
     commands.register(Arc::new(Shrug));
     Ok(Integration { server_api, webhooks, notices, before_send, audit_names, streams, bots, commands })
+}
+
+/// Refuses the tokens that a revoked API key issued, and closes their connections.
+pub fn enforce_key_revocations(cx: &mut Wiring<'_>, keys: &ApiKeys, auth: Auth, queues: Vec<WorkerQueue>) {
+    let on_revoked = move |key| {
+        auth.apply_key_revocation(key);
+        queues.iter().for_each(|queue| queue.push(WorkerCommand::RevokeKey(key)));
+    };
+    cx.tasks.spawn(keys.clone().watch_revocations(on_revoked).boxed());
 }
 
 /// The node must not accept messages before it knows whether there is a before-send hook.

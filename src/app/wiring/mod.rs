@@ -59,14 +59,14 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<(Services,
     let previews = previews::start(cx)?;
     let sharing = Sharing::new(cx.host.clone(), files.clone(), moderation.clone());
     let (search, threads) = Box::pin(search::start(cx)).await?;
-    let notifier = notify::start(cx, &moderation)?;
+    let notifier = notify::start(cx, &moderation, &server_api.keys)?;
     let (scheduled, reminders, sections) = later::start(cx, &before_send, &files, &notifier);
     let calls = calls::start(cx, &moderation, &notifier);
     let documents = documents::start(cx, &moderation);
     let key_server = e2ee::start(cx);
     let parts = auth::Parts {
         node,
-        records,
+        records: records.clone(),
         moderation: &moderation,
         providers: &oidc_providers,
         notices,
@@ -74,12 +74,13 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<(Services,
         key_server: &key_server,
     };
     let auth = Box::pin(auth::start(cx, parts)).await?;
+    integration::enforce_key_revocations(cx, &server_api.keys, auth.clone(), queues);
     identity::register_data(cx, &auth, &moderation);
     let assistant = assistant::start(cx, &auth, &search, &moderation, &commands, &bots);
     let transfers = transfer::start(cx, auth.clone(), &files, &notifier)?;
     let offboarding = offboarding::start(cx, auth.clone(), &moderation, &server_api.keys);
-    let (viewers, reaction_relay) = viewers::start(cx, &moderation, &server_api.keys, &files, queues);
-    let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &auth, &files)).await?;
+    let (viewers, reaction_relay) = viewers::start(cx, &moderation, &server_api.keys, &files);
+    let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &auth, &files, records)).await?;
     let services = Services {
         gate: Arc::new(Gate::new(cx.host.clone(), before_send.clone())),
         blocks: moderation.blocks.clone(),

@@ -9,6 +9,7 @@ use features::moderation::Moderation;
 use features::notify::{Config, Notifier};
 use features::outbound::Outbound;
 use features::push::{Apns, ApnsConfig, Fcm, Mobile};
+use features::server_api::ApiKeys;
 use futures_util::FutureExt;
 
 use super::context::Wiring;
@@ -17,7 +18,7 @@ use crate::config::Push;
 /// Some push services refuse a VAPID token without a contact, so an unconfigured server names a reserved domain.
 const NO_CONTACT: &str = "mailto:hubbub@example.org";
 
-pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc<Notifier>> {
+pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, api_keys: &ApiKeys) -> anyhow::Result<Arc<Notifier>> {
     let push = &cx.config.push;
     let mail = &cx.config.mail;
     let public_url = cx.config.node.public_url.trim_end_matches('/');
@@ -43,6 +44,7 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc
         mailer,
         public_url: public_url.to_owned(),
         digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,
+        api_keys: api_keys.clone(),
     };
     let notifier = Notifier::start(cx.host.clone(), moderation.blocks.clone(), config, &mut cx.tasks);
     let pusher = notifier.clone();

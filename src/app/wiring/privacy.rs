@@ -1,23 +1,29 @@
 //! Starts data export, erasure and retention.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use features::feed;
 use features::files::Files;
-use features::privacy::{Contributions, Eraser, Erasures, Exports, Indexer, Ledger};
+use features::privacy::{Contributions, Eraser, Erasures, Exports, Indexer, Ledger, LedgerEntry};
 use features::retention::{Purger, Retention};
 use futures_util::FutureExt;
+use schema::record::RestoredAccounts;
 use schema::rest::ErasureStage;
+use store::{Records, RecordsExt, retry_unknown};
 
 use super::context::Wiring;
 use crate::auth::{Auth, DeviceData, ProfileData};
+use crate::backup::LedgerKeeper;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const POLLS_PER_LOG: u64 = 20;
 /// The last stage can depend on external services, so start-up waits for it only this long.
 const LAST_STAGE_WAIT: Duration = Duration::from_secs(60);
+/// A notice normally starts the update sooner.
+const BACKUP_LEDGER_INTERVAL: Duration = Duration::from_secs(600);
 
 pub struct Privacy {
     pub retention: Retention,
@@ -25,11 +31,13 @@ pub struct Privacy {
     pub erasures: Erasures,
 }
 
-pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files) -> anyhow::Result<Privacy> {
+pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files, records: Arc<dyn Records>) -> anyhow::Result<Privacy> {
     let host = cx.host.clone();
     let data_dir = cx.config.node.data_dir.clone();
     let ledger = cx.config.privacy.ledger(&data_dir);
-    ledger.add(Vec::new()).await.context("privacy.ledger")?;
+    ledger.add(entries_elsewhere(&*records, &data_dir).await?).await.context("privacy.ledger")?;
+    let keeper = LedgerKeeper::of_node(records, cx.config);
+    cx.tasks.spawn(keeper.follow(BACKUP_LEDGER_INTERVAL, Some(host.subscribe(Ledger::TOPIC))).boxed());
 
     let accounts = Arc::new(ProfileData(auth.clone()));
     let mut personal_data = cx.personal_data.clone();
@@ -50,6 +58,16 @@ pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files) -> anyhow::R
     }
     cx.tasks.spawn(ledger.follow(erasures.clone()).boxed());
     Ok(Privacy { retention, exports, erasures })
+}
+
+/// The erasures that a restore has left in the store, and those in the data directory from before `privacy.ledger` was set.
+async fn entries_elsewhere(records: &dyn Records, data_dir: &Path) -> anyhow::Result<Vec<LedgerEntry>> {
+    let default = Ledger { path: data_dir.join(Ledger::FILE_NAME) };
+    let mut entries = if default.path.exists() { default.read().await? } else { Vec::new() };
+    if let Some((restored, _)) = retry_unknown(|| records.fetch::<RestoredAccounts>(RestoredAccounts::key_of())).await? {
+        entries.extend(restored.erased.into_iter().map(|(user, at)| LedgerEntry { user, at }));
+    }
+    Ok(entries)
 }
 
 /// After a restore, the node must not serve an erased user's profile or messages.

@@ -10,9 +10,8 @@ use schema::{DeviceId, ErrorCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::directory::Directory;
+use super::login_file::LoginFile;
 
-pub const LOGIN_FILE: &str = "login.json";
 const RETRIES: u32 = 4;
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(3)).with_factor(4);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,11 +70,11 @@ pub fn is_outage(error: &anyhow::Error) -> bool {
 pub struct Api {
     pub login: Login,
     client: Client,
-    directory: Directory,
+    login_file: LoginFile,
 }
 
 impl Api {
-    pub fn new(login: Login, directory: Directory) -> anyhow::Result<Self> {
+    pub fn new(login: Login, login_file: LoginFile) -> anyhow::Result<Self> {
         let builder = if login.server.starts_with("http://") {
             // Plain HTTP needs no system certificates, and a proxy would see the password.
             Client::builder().tls_certs_only(Vec::<Certificate>::new()).no_proxy()
@@ -83,7 +82,7 @@ impl Api {
             features::outbound::http1_builder()
         };
         let builder = builder.redirect(redirect::Policy::none()).connect_timeout(CONNECT_TIMEOUT).read_timeout(READ_TIMEOUT);
-        Ok(Self { login, client: builder.user_agent(concat!("Hubbub/", env!("CARGO_PKG_VERSION"))).build()?, directory })
+        Ok(Self { login, client: builder.user_agent(concat!("Hubbub/", env!("CARGO_PKG_VERSION"))).build()?, login_file })
     }
 
     pub fn request(&self, method: Method, path: &str) -> RequestBuilder {
@@ -116,7 +115,7 @@ impl Api {
         let response = with_retries(request.header("hubbub-client", "native")).await?;
         let tokens = response.json::<Tokens>().await.map_err(ApiError::from)?;
         (self.login.access, self.login.refresh) = (tokens.access, tokens.refresh);
-        self.directory.write_json(LOGIN_FILE, &self.login)
+        self.login_file.write(&self.login)
     }
 }
 

@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 pub enum FilesCommand {
     /// Sync a directory with a room's files in both directions
     ///
-    /// Runs on any machine that can reach the server. The first run asks you to sign in, and DIR/.hubbub remembers the sign-in.
+    /// Runs on any machine that can reach the server. The first run asks you to sign in, and the sign-in is saved in ~/.local/state/hubbub.
     /// If a file changed on both sides, both copies are kept.
     Sync(Box<SyncArgs>),
 }

@@ -67,13 +67,11 @@ impl Directory {
     }
 
     pub fn read_json<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<Option<T>> {
-        let path = self.root.join(own(name));
-        let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            read => read.with_context(|| format!("cannot read {}", path.display()))?,
-        };
-        serde_json::from_slice(&bytes)
-            .with_context(|| format!("{} is damaged; delete it and sync again, which loses no files", path.display()))
+        read_json(&self.root.join(own(name)))
+    }
+
+    pub fn remove(&self, name: &str) -> anyhow::Result<()> {
+        fs::remove_file(self.root.join(own(name))).with_context(|| format!("cannot remove {}", own(name).display()))
     }
 
     pub fn write_json(&self, name: &str, value: &impl Serialize) -> anyhow::Result<()> {
@@ -183,6 +181,15 @@ impl Directory {
         }
         Ok(())
     }
+}
+
+/// `None` if the file does not exist.
+pub fn read_json<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+    let bytes = match fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+        read => read.with_context(|| format!("cannot read {}", path.display()))?,
+    };
+    serde_json::from_slice(&bytes).with_context(|| format!("{} is damaged; delete it and sync again, which loses no files", path.display()))
 }
 
 fn ensure_directory(path: &Path, mode: u32) -> anyhow::Result<()> {

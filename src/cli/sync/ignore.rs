@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
-use anyhow::{Context, anyhow};
+use anyhow::anyhow;
 use features::files::IgnoreRules;
 use features::files::path::{STATE_DIRECTORY, file_name};
 
@@ -27,9 +27,9 @@ impl Ignore {
     /// Reads the ignore file and returns whether it changed. An unreadable one is an error, since it may exclude private files.
     pub fn refresh(&mut self, root: &Path) -> anyhow::Result<bool> {
         let path = root.join(IGNORE_FILE);
-        let text = match std::fs::read_to_string(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound && !path.is_symlink() => String::new(),
-            read => read.with_context(|| format!("cannot read {}", path.display()))?,
+        let text = match hubbub_credentials::read_text(&path) {
+            Err(error) if error.cause.kind() == ErrorKind::NotFound && !path.is_symlink() => String::new(),
+            read => read?,
         };
         let is_changed = self.text.as_ref() != Some(&text);
         if is_changed {

@@ -8,6 +8,7 @@ mod args;
 mod directory;
 mod engine;
 mod ignore;
+mod login_file;
 mod plan;
 mod prompt;
 mod pull;

@@ -10,9 +10,9 @@ pub fn line(label: &str) -> anyhow::Result<String> {
     if stdin().is_terminal() {
         eprint!("{label}: ");
     }
-    let mut line = String::new();
-    ensure!(stdin().read_line(&mut line)? > 0, "{label} is missing from stdin");
-    Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
+    let line = crate::cli::secret::stdin_line()?;
+    ensure!(!line.is_empty(), "{label} is missing from stdin");
+    Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 /// Like [`line`], without echo.

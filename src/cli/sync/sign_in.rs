@@ -8,31 +8,33 @@ use schema::rest::{PasswordLogIn, Rooms};
 use schema::{DeviceId, ErrorCode};
 use uuid::Uuid;
 
-use super::api::{Api, ApiError, LOGIN_FILE, Login, has_code};
+use super::api::{Api, ApiError, Login, has_code};
 use super::args::SyncArgs;
 use super::directory::Directory;
+use super::login_file::LoginFile;
 use super::prompt;
 
 const DEFAULT_SERVER: &str = "http://127.0.0.1:8080";
 
 /// Also returns the user's rooms, whose request proves that the sign-in works.
 pub async fn connect(args: &SyncArgs, server: Option<String>, directory: &Directory) -> anyhow::Result<(Api, Rooms)> {
-    let saved = directory.read_json::<Login>(LOGIN_FILE)?;
+    let login_file = LoginFile::open(directory)?;
+    let saved = login_file.read()?;
     let server = server.or_else(|| saved.as_ref().map(|login| login.server.clone())).unwrap_or_else(|| DEFAULT_SERVER.to_owned());
     // Saved tokens never go to another server.
     if let Some(login) = saved.filter(|login| login.server == server && (args.user.is_none() || args.user == login.user)) {
-        let mut api = Api::new(login, directory.clone())?;
+        let mut api = Api::new(login, login_file.clone())?;
         match api.get("/v1/rooms").await {
             Err(error) if error.downcast_ref::<ApiError>().is_some_and(ApiError::is_signed_out) => {}
             rooms => return Ok((api, rooms?)),
         }
     }
-    let mut api = Api::new(read_login(args, server)?, directory.clone())?;
+    let mut api = Api::new(read_login(args, server)?, login_file.clone())?;
     if let Some(name) = api.login.user.clone() {
         log_in(&mut api, name).await?;
     }
     let rooms = api.get("/v1/rooms").await.context("cannot sign in")?;
-    directory.write_json(LOGIN_FILE, &api.login)?;
+    login_file.write(&api.login)?;
     Ok((api, rooms))
 }
 

@@ -11,8 +11,6 @@ use futures_util::future::join_all;
 use crate::ephemeral::{Budget, CACHED_BYTES_MAX, Digest, Taken, VALUE_BYTES_MAX};
 use crate::{Ephemeral, Error, StoreFuture};
 
-pub use crate::compat::aliases::conformance_ephemeral::*;
-
 /// An ephemeral store under test, with its clock.
 pub trait Subject: Send + Sync + 'static {
     fn ephemeral(&self) -> Arc<dyn Ephemeral>;

@@ -16,8 +16,6 @@ use std::task::{Context, Poll, Waker};
 pub use self::isolated::Isolated;
 use crate::{Journal, Records};
 
-pub use crate::compat::aliases::conformance::*;
-
 /// A store under test, together with its data.
 pub trait Subject: Send + 'static {
     type Store: Journal + Records;

@@ -126,7 +126,6 @@ pub async fn a_maximum_only_rises(subject: impl Subject) {
     }
 }
 
-#[doc(hidden)]
 pub async fn maximums_in_one_call_only_rise(subject: impl Subject) {
     let store = subject.store();
     let first = maximum();

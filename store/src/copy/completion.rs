@@ -1,6 +1,6 @@
 //! Marks a copy's destination as incomplete until it is verified, and keeps two different sources out of one destination.
 
-use schema::record::{BackupStatus, Installation, Key, KnownStorage, Restored};
+use schema::record::{BackupStatus, Installation, Key, KnownStorage, Restored, RestoredAccounts};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::{PAGE_ROWS, Sums, add, is_copied, source_installation};
@@ -67,8 +67,15 @@ pub async fn finish(to: &dyn Records) -> Result<(), Error> {
 }
 
 /// The unencrypted rows that a backup changes, or that differ between two restores of one.
-fn volatile_rows() -> [Key; 5] {
-    [Installation::key_of(), Restored::key_of(), KnownStorage::key_of(), BackupStatus::key_of(), outbound_pause::key()]
+fn volatile_rows() -> [Key; 6] {
+    [
+        Installation::key_of(),
+        Restored::key_of(),
+        RestoredAccounts::key_of(),
+        KnownStorage::key_of(),
+        BackupStatus::key_of(),
+        outbound_pause::key(),
+    ]
 }
 
 /// An absent row is left to the copy, because a keyring can be created only before the installation.

@@ -2,7 +2,6 @@
 //!
 //! The source must be idle and fully projected: neither the journal nor the rows that describe it are copied.
 
-#[doc(hidden)]
 pub mod completion;
 
 use std::collections::BTreeMap;

@@ -13,8 +13,8 @@ use scylla::cluster::Node;
 use tokio::time::{Instant, sleep_until};
 use uuid::Uuid;
 
-use super::Cql;
 use super::system::{is_scylla, setting, syncs_every_write, value};
+use super::{Cql, inspect};
 use crate::{Barrier, Error};
 
 /// The default of both databases, which is assumed if the setting cannot be read.
@@ -86,6 +86,7 @@ impl Cql {
         }
         let started = Instant::now();
         let state = self.link.session().get_cluster_state();
+        self.findings.lock().risks.retain(|host_id, _| state.get_nodes_info().iter().any(|node| node.host_id == *host_id));
         let data_center = &self.config.data_center;
         let mut queries = Vec::new();
         for node in state.get_nodes_info() {
@@ -110,6 +111,8 @@ impl Cql {
         }
         let mode = setting(&session, Some(node), "commitlog_sync").await?;
         let is_scylla = is_scylla(&session, node).await?;
+        let risks = inspect::risks(&session, node, is_scylla, mode.as_deref()).await?;
+        self.findings.lock().risks.insert(node.host_id, risks);
         let sync_period = if mode.is_some_and(|mode| syncs_every_write(&mode, is_scylla)) {
             Duration::ZERO
         } else {

@@ -29,6 +29,8 @@ pub struct CqlConfig {
     pub authority: Option<PathBuf>,
     /// The timeout for a read or a plain write.
     pub within: Duration,
+    /// Allows database settings that can lose acknowledged messages.
+    pub accepts_data_loss: bool,
 }
 
 impl CqlConfig {
@@ -41,6 +43,7 @@ impl CqlConfig {
             password: String::new(),
             authority: None,
             within: Duration::from_secs(5),
+            accepts_data_loss: false,
         }
     }
 

@@ -104,6 +104,7 @@ pub async fn ensure_current(session: &Session, config: &CqlConfig) -> Result<boo
 /// concurrently. Returns the names of the migrations that this call applied.
 pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'static str>, Error> {
     let (session, ref config) = connect(config).await?;
+    super::inspect::findings(&session, config).await.require_durable(config)?;
     // Even with IF NOT EXISTS, creating a keyspace needs a permission on all keyspaces.
     if super::inspect::replication(&session, &config.keyspace).await.is_empty() {
         keyspace::create(&session, config, replication).await?;

@@ -48,10 +48,8 @@ use schema::record::Table;
 use scylla::client::session::Session;
 
 pub use self::connect::CqlConfig;
-#[doc(hidden)]
 pub use self::data_center::Relocation;
 pub use self::deep::{CheckResult, verify_deep};
-#[doc(hidden)]
 pub use self::journal::SalvagedJournal;
 pub use self::migrate::{SchemaState, migrate, schema_state};
 use crate::grant::take_grant;
@@ -63,8 +61,6 @@ use link::Link;
 use metrics::Metrics;
 use statements::Statements;
 
-pub use crate::compat::aliases::cql::*;
-
 /// The driver's log target, and the lowest level at which its output is useful.
 pub const DRIVER_LOG_FILTER: (&str, &str) = ("scylla", "warn");
 
@@ -73,17 +69,19 @@ pub async fn verify(config: &CqlConfig) -> Result<Vec<String>, Error> {
     let (session, ref config) = data_center::connect(config).await?;
     migrate::ensure_current(&session, config).await?;
     Statements::prepare(&session, config, Table::ALL).await?;
-    Ok(inspect::findings(&session, &config.keyspace).await)
+    let findings = inspect::findings(&session, config).await;
+    findings.require_durable(config)?;
+    Ok(findings.list(config))
 }
 
 /// Like [`verify`], and then runs real statements on scratch items. Returns the error of the clean-up, which does not fail the check.
-#[doc(hidden)]
 pub async fn verify_writes(config: &CqlConfig) -> Result<Option<Error>, Error> {
     let (session, ref config) = data_center::connect(config).await?;
     migrate::ensure_current(&session, config).await?;
     Statements::prepare(&session, config, Table::ALL).await?;
     // As at the base feature level, the deletion leaves no page marker.
     let cql = Cql::with_session(session, config, false).await?;
+    cql.require_durable()?;
     // `Journal::append` sends no statement for a slot without segments.
     cql.append_to(&scratch::append(), 1, false).await?;
     scratch::check(&cql).await
@@ -107,7 +105,7 @@ pub struct Cql {
     /// Whether the keyspace refuses nodes of the base feature level.
     upgraded: AtomicBool,
     grant: u64,
-    findings: Vec<String>,
+    findings: NodeMutex<inspect::Findings>,
 }
 
 impl Cql {
@@ -125,7 +123,6 @@ impl Cql {
     }
 
     /// Opens a keyspace of an earlier release for reading its first tables. Returns `None` if the keyspace is new or needs no migration.
-    #[doc(hidden)]
     pub async fn open_unmigrated(config: &CqlConfig) -> Result<Option<Self>, Error> {
         let (session, ref config) = data_center::connect(config).await?;
         let missing = migrate::read(&session, config).await?.missing;
@@ -138,7 +135,7 @@ impl Cql {
     async fn with_session(session: Session, config: &CqlConfig, is_upgraded: bool) -> Result<Self, Error> {
         let core: Vec<Table> = Table::ALL.iter().copied().filter(|table| *table <= Table::Removals).collect();
         let statements = Statements::prepare(&session, config, &core).await?;
-        let findings = inspect::findings(&session, &config.keyspace).await;
+        let findings = NodeMutex::new(inspect::findings(&session, config).await);
         let metrics = Metrics::new();
         let gate = Gate::new(metrics.clone());
         let (positions, oldest, backup_lock, last_survey) = Default::default();
@@ -168,13 +165,18 @@ impl Cql {
     }
 
     /// Returns an error message if the database failed the last conditional write that it answered.
-    #[doc(hidden)]
     pub fn check_writes(&self) -> Result<(), String> {
         self.write_failure.lock().as_ref().map_or(Ok(()), |why| Err(format!("the database failed the last write: {why}")))
     }
 
-    /// Warnings about database settings that can lose data or reject writes, one sentence each.
-    pub fn findings(&self) -> &[String] {
-        &self.findings
+    /// Errors: the database's settings can lose acknowledged messages. The message names those to change.
+    pub fn require_durable(&self) -> Result<(), Error> {
+        self.findings.lock().require_durable(&self.config)
+    }
+
+    /// The database settings that can lose data or reject writes, one sentence each. The write barrier rechecks the commit log and Paxos
+    /// settings of each database node that starts.
+    pub fn findings(&self) -> Vec<String> {
+        self.findings.lock().list(&self.config)
     }
 }

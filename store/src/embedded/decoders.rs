@@ -7,8 +7,6 @@ use super::log::recover;
 use super::{layout, wal};
 use crate::Error;
 
-pub use crate::compat::aliases::embedded_decoders::*;
-
 /// Decodes the bytes both as a record and as a journal row of the kind that the key indicates.
 pub fn row(key: &[u8], value: &[u8]) -> Result<(), Error> {
     layout::record_name(key);

@@ -7,7 +7,6 @@ mod backup_rows;
 pub(crate) mod backup_stream;
 mod commit;
 mod config;
-#[doc(hidden)]
 pub mod decoders;
 mod disk;
 mod journals;
@@ -42,15 +41,13 @@ use schema::SlotId;
 use schema::record::{Key, Table};
 use tokio::sync::Semaphore;
 
-pub use backup::BackupSummary;
+pub use backup::{BackupSummary, check_manifest};
 pub use backup_rows::{backup_partitions, verify_backup, visit_backup_rows};
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
 pub(crate) use open::needs_conversion;
-#[doc(hidden)]
 pub use repair::{Repair, repair};
-#[doc(hidden)]
 pub use restore::{Restore, RestoreChanges};
 pub use restore::{restore, restore_with_storage};
 pub use scan::{FileMatches, Matches, scan_words};
@@ -90,7 +87,6 @@ impl Embedded {
     }
 
     /// Like [`Self::open`]. The key is used only to repair encrypted data, after the operator has deleted the mark file.
-    #[doc(hidden)]
     pub fn open_with_key(path: impl AsRef<Path>, mut config: EmbeddedConfig, master: Option<&MasterKey>) -> Result<Self, Error> {
         let folder = path.as_ref().to_owned();
         create_folder(&folder)?;

@@ -9,8 +9,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use fjall::{Keyspace, OwnedWriteBatch, PersistMode};
-use schema::InstallationId;
-use schema::record::{Installation, Key, KnownStorage, Restored, SLOTS, StoredLevel};
+use schema::level::Capability;
+use schema::record::{ErasureRow, Installation, Key, KnownStorage, Restored, RestoredAccounts, SLOTS, StoredLevel, User};
+use schema::{InstallationId, UserId};
 use uuid::Uuid;
 
 use super::backup::{PARTS, Part, cannot_write, check_manifest, check_row, rewrite};
@@ -34,7 +35,7 @@ pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<Installat
 pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) -> Result<InstallationId, Error> {
     check_manifest(from)?;
     let installation = InstallationId(Uuid::now_v7());
-    let changes = RestoreChanges { installation, file_storage, omitted: Vec::new(), pauses_outbound: false };
+    let changes = RestoreChanges { installation, file_storage, omitted: Vec::new(), pauses_outbound: false, erased: Vec::new() };
     Restore::begin(to)?.finish(from, &changes)?;
     Ok(installation)
 }
@@ -54,6 +55,8 @@ pub struct RestoreChanges {
     pub file_storage: Option<Uuid>,
     pub omitted: Vec<Key>,
     pub pauses_outbound: bool,
+    /// The users in the erasure ledger, each with the time of the erasure.
+    pub erased: Vec<(UserId, u64)>,
 }
 
 /// A directory that is locked and marked as unfinished. It stays marked if this is dropped.
@@ -101,10 +104,7 @@ impl Restore {
         let mut batch = tables.db.batch();
         apply(&tables, &mut batch, changes, created_at)?;
         batch.commit().and_then(|()| tables.db.persist(PersistMode::SyncAll)).map_err(restoring)?;
-        let pause_key = layout::record_key(&outbound_pause::key());
-        let pause = tables.records.get(&pause_key).map_err(restoring)?;
-        let pause = pause.map(|cell| layout::decode_cell(&pause_key, &cell)).transpose()?;
-        let is_paused = pause.is_some_and(|cell| cell.value.is_some());
+        let is_paused = has_row(&tables, &outbound_pause::key())?;
         drop(tables);
         std::fs::remove_file(self.folder.join(MARKER)).map_err(|error| cannot_write(&self.folder, &error))?;
         sync_folder(&self.folder)?;
@@ -156,14 +156,39 @@ fn apply(tables: &Tables, batch: &mut OwnedWriteBatch, changes: &RestoreChanges,
     if let Some(identity) = changes.file_storage {
         rewrite(tables, batch, &KnownStorage::key_of(), |_| KnownStorage { identity })?;
     }
+    // An older release would ignore each of the following rows.
+    let mut required_level = None;
     if changes.pauses_outbound {
         let key = layout::record_key(&outbound_pause::key());
         batch.insert(&tables.records, &key[..], layout::encode_cell(&key, 1, Some(outbound_pause::VALUE)));
+        required_level = Some(outbound_pause::LEVEL);
+    }
+    let mut erased = Vec::new();
+    for &(user, at) in &changes.erased {
+        if has_row(tables, &User::key_of(user))? && !has_row(tables, &ErasureRow::key_of(user))? {
+            erased.push((user, at));
+        }
+    }
+    if !erased.is_empty() {
+        rewrite(tables, batch, &RestoredAccounts::key_of(), |earlier: Option<RestoredAccounts>| {
+            erased.extend(earlier.into_iter().flat_map(|earlier| earlier.erased));
+            erased.truncate(RestoredAccounts::USERS_MAX);
+            RestoredAccounts { erased }
+        })?;
+        required_level = Some(Capability::SafeDefaults.level());
+    }
+    if let Some(level) = required_level {
         rewrite(tables, batch, &StoredLevel::key_of(), |stored: Option<StoredLevel>| StoredLevel {
-            level: stored.map_or(outbound_pause::LEVEL, |stored| stored.level.max(outbound_pause::LEVEL)),
+            level: stored.map_or(level, |stored| stored.level.max(level)),
         })?;
     }
     Ok(())
+}
+
+fn has_row(tables: &Tables, key: &Key) -> Result<bool, Error> {
+    let key = layout::record_key(key);
+    let cell = tables.records.get(&key).map_err(restoring)?;
+    Ok(cell.map(|cell| layout::decode_cell(&key, &cell)).transpose()?.is_some_and(|cell| cell.value.is_some()))
 }
 
 fn restoring(error: fjall::Error) -> Error {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use schema::SlotId;
-use schema::record::{BackupHold, BackupStatus, Installation, Key, Keyring, KnownStorage, Restored, StoredLevel, Table};
+use schema::record::{BackupHold, BackupStatus, Installation, Key, Keyring, KnownStorage, Restored, RestoredAccounts, StoredLevel, Table};
 
 use super::cipher::Keys;
 use crate::records::RowPages;
@@ -55,7 +55,8 @@ fn stays_plain(key: &Key) -> bool {
     match key.table {
         Table::Watermarks | Table::Grants => true,
         Table::Installations => {
-            [Installation::key_of(), BackupHold::key_of(), StoredLevel::key_of(), Keyring::key_of()].contains(key)
+            [Installation::key_of(), BackupHold::key_of(), StoredLevel::key_of(), Keyring::key_of(), RestoredAccounts::key_of()]
+                .contains(key)
                 || [BackupStatus::key_of(), Restored::key_of(), KnownStorage::key_of(), crate::outbound_pause::key()].contains(key)
         }
         _ => false,

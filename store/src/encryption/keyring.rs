@@ -29,7 +29,7 @@ pub async fn open(records: &dyn Records, master: Option<&MasterKey>) -> Result<O
     };
     if retry_unknown(|| records.get(Installation::key_of())).await?.is_none() {
         // Releases without encryption must not open this store.
-        level::raise(records, FeatureLevel::WORKSPACES).await?;
+        level::raise(records, FeatureLevel::ENCRYPTION).await?;
         let fresh = Keyring { wrapped: vec![wrap(master, &rand::random())] };
         retry_unknown(|| records.store(&fresh, Expect::Absent)).await?;
     }
@@ -42,7 +42,6 @@ pub(crate) fn unlock(keyring: &Keyring, master: &MasterKey) -> Result<Keys, Erro
 }
 
 /// The fingerprints of a store's master keys, in the order in which they were added.
-#[doc(hidden)]
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Fingerprints {
     pub older: Vec<String>,
@@ -59,7 +58,6 @@ impl Fingerprints {
     }
 }
 
-#[doc(hidden)]
 pub async fn fingerprints(records: &dyn Records, current: &MasterKey) -> Result<Fingerprints, Error> {
     Fingerprints::of(&require(records).await?.0, current)
 }
@@ -84,7 +82,6 @@ pub async fn remove_other_keys(records: &dyn Records, current: &MasterKey) -> Re
 }
 
 /// Like [`remove_other_keys`], and returns the keys that the store had.
-#[doc(hidden)]
 pub async fn keep_only(records: &dyn Records, current: &MasterKey, remove_newer: bool) -> Result<Fingerprints, Error> {
     let remove = |keyring: &mut Keyring| {
         let keys = Fingerprints::of(keyring, current)?;

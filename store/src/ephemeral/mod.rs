@@ -24,8 +24,6 @@ pub use self::memory::{Clock, Memory};
 pub use self::remote::{Redis, RedisConfig};
 use crate::{Error, StoreFuture};
 
-pub use crate::compat::aliases::ephemeral::*;
-
 pub type Digest = [u8; 32];
 
 /// Larger values are refused as `Unusable`.

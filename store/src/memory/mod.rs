@@ -20,13 +20,11 @@ static HOLDERS: Mutex<Vec<(Kind, Weak<dyn Holder>)>> = Mutex::new(Vec::new());
 /// The configured budget, which memory pressure does not lower.
 static BUDGET_BYTES: AtomicU64 = AtomicU64::new(0);
 
-#[doc(hidden)]
 pub fn set_budget(bytes: u64) {
     BUDGET_BYTES.store(bytes, Relaxed);
 }
 
 /// The limit of a buffer that grows with the node's users: `per_gib` for each GiB of the budget, and at least that.
-#[doc(hidden)]
 pub fn scaled_limit(per_gib: usize) -> usize {
     division::scale(per_gib, BUDGET_BYTES.load(Relaxed))
 }

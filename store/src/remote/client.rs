@@ -106,7 +106,6 @@ impl Remote {
     }
 
     /// From now on, refuses a store process that has restarted on any other store.
-    #[doc(hidden)]
     pub fn expect_store(&self, id: uuid::Uuid) {
         self.connection.store.get_or_init(|| id);
     }

@@ -28,6 +28,7 @@ mod core;
 mod frame;
 pub(crate) mod handshake;
 mod metrics;
+mod outdated_nodes;
 mod secret;
 mod server;
 #[cfg(test)]
@@ -41,10 +42,7 @@ pub use self::frame::{
     Call, Expected, Failure, FoundRow, Frame, NumberedBlock, Refusal, Response, RowKey, RowWrite, VersionRange, Welcome,
 };
 pub use self::secret::{SECRET_BYTES_MIN, Secret};
-#[doc(hidden)]
 pub use self::server::check;
 pub use self::server::{Server, ServerConfig};
 pub use self::tls::{Acceptor, is_loopback};
-pub use crate::compat::aliases::remote::*;
-#[doc(hidden)]
-pub use crate::compat::outdated_nodes::{check_after_opening, check_before_opening};
+pub use outdated_nodes::{check_after_opening, check_before_opening};

@@ -339,7 +339,6 @@ impl NodeConnection {
 }
 
 /// Validates a call from the wire and applies it if it is a write. For fuzzing (`tests/fuzz`).
-#[doc(hidden)]
 pub fn check(call: Call, store: &crate::SimStore) {
     if let Ok(Work::Write(op)) = call.work() {
         store.with(|store| drop(store.apply(op, crate::sim::Fault::None)));

@@ -93,11 +93,11 @@ async fn only_the_previous_release_connects_and_only_until_the_feature_level_ris
         raw.receive().await
     };
     let refused = Some(Frame::Refused { why: Refusal::Version });
-    assert_eq!([hello(1).await, hello(3).await], [refused.clone(), refused.clone()]);
+    assert_eq!([hello(1).await, hello(4).await], [refused.clone(), refused.clone()]);
     crate::level::raise(&*store, Capability::PREVIOUS.level()).await.unwrap();
-    assert!(matches!(hello(4).await, Some(Frame::Challenge { version: 4, .. })));
+    assert!(matches!(hello(5).await, Some(Frame::Challenge { version: 5, .. })));
     crate::level::raise(&*store, Capability::CURRENT.level()).await.unwrap();
-    assert_eq!(hello(4).await, refused);
+    assert_eq!(hello(5).await, refused);
 }
 
 /// A listener with one waiting node, whose newest protocol version is `newest`.
@@ -115,12 +115,12 @@ async fn a_store_is_not_served_while_a_node_of_its_outdated_level_connects() {
         let (listener, _node) = listener_with_node(newest).await;
         super::check_after_opening(&store, &listener, &super::Acceptor::default()).await
     };
-    crate::level::raise(&store, Capability::AccessRules.level()).await.unwrap();
-    assert_eq!(check(3).await, Err(crate::Error::Unusable(OUTDATED_NODE.into())));
+    crate::level::raise(&store, schema::level::FeatureLevel(3)).await.unwrap();
+    assert_eq!(check(4).await, Err(crate::Error::Unusable(OUTDATED_NODE.into())));
     assert_eq!(check(VersionRange::SUPPORTED.newest).await, Ok(()));
     // One forgotten node must not stop the store of an upgraded cluster.
     crate::level::raise(&store, Capability::PREVIOUS.level()).await.unwrap();
-    assert_eq!(check(3).await, Ok(()));
+    assert_eq!(check(4).await, Ok(()));
 }
 
 #[tokio::test]
@@ -133,7 +133,7 @@ async fn old_data_is_not_converted_while_an_outdated_node_connects() {
     // A database without a journal log, as release 0.2.0 left it.
     std::fs::create_dir(folder.path().join("db")).unwrap();
     assert_eq!(check(2).await, Err(crate::Error::Unusable(OUTDATED_NODE.into())));
-    assert_eq!(check(4).await, Ok(()));
+    assert_eq!(check(5).await, Ok(()));
     std::fs::create_dir(folder.path().join("journal")).unwrap();
     assert_eq!(check(2).await, Ok(()));
 }

@@ -81,7 +81,6 @@ impl Acceptor {
     }
 
     /// Calls `current` for each connection, so that a certificate can be renewed.
-    #[doc(hidden)]
     pub fn with_config(current: impl Fn() -> Arc<ServerConfig> + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(current)))
     }

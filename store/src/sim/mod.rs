@@ -72,19 +72,16 @@ impl SimStore {
     }
 
     /// Blocks scans of the table until this is called with another or `None`.
-    #[doc(hidden)]
     pub fn stall_scans(&self, table: Option<Table>) {
         self.stalled_table.send_replace(table);
     }
 
     /// How many single rows of the table were requested so far.
-    #[doc(hidden)]
     pub fn get_count(&self, table: Table) -> usize {
         self.inner.lock().gets.get(&table).copied().unwrap_or(0)
     }
 
     /// How many scans of the table were requested so far.
-    #[doc(hidden)]
     pub fn scan_count(&self, table: Table) -> usize {
         self.inner.lock().scans.get(&table).copied().unwrap_or(0)
     }

@@ -201,7 +201,7 @@ async fn a_restore_replaces_only_an_unfinished_one_and_a_pause_locks_out_earlier
     assert!(open(&restored).is_err());
 
     let installation = InstallationId(Uuid::now_v7());
-    let changes = RestoreChanges { installation, file_storage: None, omitted: vec![row(1)], pauses_outbound: true };
+    let changes = RestoreChanges { installation, file_storage: None, omitted: vec![row(1)], pauses_outbound: true, erased: Vec::new() };
     assert_eq!(Restore::begin(&restored).unwrap().finish(&copy, &changes), Ok(true));
     assert!(Restore::begin(&restored).is_err(), "the restore has finished");
     let store = open(&restored).unwrap();

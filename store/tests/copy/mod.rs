@@ -82,10 +82,10 @@ async fn an_interrupted_copy_resumes_from_the_last_reported_key() {
 #[tokio::test]
 async fn copy_raises_the_feature_level_of_the_destination() {
     let ((_folder, from), to) = (new_installation(1).await, SimStore::default());
-    store::level::raise(&from, FeatureLevel::OPEN_ROOMS).await.unwrap();
-    store::level::raise(&to, FeatureLevel::WORKSPACES).await.unwrap();
+    store::level::raise(&from, FeatureLevel(2)).await.unwrap();
+    store::level::raise(&to, FeatureLevel(1)).await.unwrap();
     copy(&from, &to, None, |_, _| {}).await.unwrap();
-    assert_eq!(store::level::read(&to).await, Ok(FeatureLevel::OPEN_ROOMS));
+    assert_eq!(store::level::read(&to).await, Ok(FeatureLevel(2)));
     let (source, destination) = compare(&from, &to, |_| {}).await.unwrap();
     assert_eq!(source, destination);
 }

@@ -54,7 +54,6 @@ impl Suite {
         let node = Process::start(env!("CARGO_BIN_EXE_hubbub").as_ref(), folder.path(), &keys, None).await.unwrap();
         let mut world = World::new(node.target().node);
         world.run(SIGN_UP).await;
-        // With an issuer, the first user is no administrator.
         let promoted = node.command(&["user", "promote", "first"]).output().unwrap();
         assert!(promoted.status.success(), "{promoted:?}");
         for script in ["server.txt", "tenant.txt", "callers.txt"] {

@@ -9,7 +9,7 @@ use tokio::runtime::Runtime;
 
 use super::super::mutate::InputFormat;
 use super::{Target, assert_readable};
-use crate::support::auth::TestAuth;
+use crate::support::auth::{TestAuth, access_of};
 
 pub const TOKEN: Target = Target { name: "token", format: InputFormat::Text(WORDS), seeds, feed };
 
@@ -40,7 +40,7 @@ thread_local! {
 /// The seeds come from a different `Auth` than the one under test, so they are well-formed but invalid.
 fn seeds() -> Vec<Vec<u8>> {
     let fixture = SignedInUser::build();
-    let ticket = fixture.runtime.block_on(fixture.auth.ticket(fixture.signed_in.identity)).expect("a ticket");
+    let ticket = fixture.runtime.block_on(fixture.auth.ticket(access_of(fixture.signed_in.identity))).expect("a ticket");
     let none = format!("eyJhbGciOiJub25lIiwidHlwIjoiYXQrand0In0.{}.", fixture.signed_in.access.split('.').nth(1).unwrap_or_default());
     [fixture.signed_in.access.clone(), fixture.signed_in.refresh.clone(), ticket, none].map(String::into_bytes).to_vec()
 }

@@ -2,7 +2,6 @@
 
 use std::iter::empty;
 
-use hubbub::admin::import::Line;
 use hubbub::admin::{AdminCommand, AdminResponse};
 use hubbub::config;
 use loadtest::check::{self, Tolerances};
@@ -10,14 +9,12 @@ use loadtest::history::{self, Entry, ObservedEvent, RequestKey, Run};
 use loadtest::scenario::access_log::AccessLogStats;
 use schema::client::{Post, Resume};
 use schema::event::{Member, Message};
-use schema::limits::TEXT_BYTES_MAX;
 use schema::{ClientEvent, Cmid, DeviceId, Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 
 use super::super::mutate::InputFormat;
 use super::super::tree::Tree;
 use super::{Target, assert_readable, folder};
 
-pub const IMPORT_LINE: Target = Target { name: "import_line", format: InputFormat::Json, seeds: import_seeds, feed: import_line };
 pub const CONFIG: Target = Target { name: "config", format: InputFormat::Text(WORDS), seeds: config_seeds, feed: config };
 pub const ORDER: Target = Target { name: "order", format: InputFormat::Json, seeds: admin_command_seeds, feed: admin_command };
 pub const HISTORY: Target = Target { name: "history", format: InputFormat::Json, seeds: history_seeds, feed: history };
@@ -40,32 +37,6 @@ fn access_log(input: &[u8]) {
     String::from_utf8_lossy(input).lines().for_each(|line| stats.add_line(line));
     assert!(stats.known <= stats.lines && (0.0..53e6).contains(&stats.minutes()));
     assert!(stats.to_toml("a").starts_with("[persona.a]\n"));
-}
-
-fn import_seeds() -> Vec<Vec<u8>> {
-    let lines = [
-        r#"{"ts":"2019-06-30T12:00:00","user":"Ann","text":"hi","thread":"1","more":true}"#,
-        r#"{"ts":"2017-02-28T23:59:59.387200Z","user":"bob_2","text":"```elm\nmain = text\n```"}"#,
-        r#"{"ts":"1970-01-01T00:00:00","user":"x.y-z","text":""}"#,
-    ];
-    lines.iter().map(|line| line.as_bytes().to_vec()).collect()
-}
-
-/// A line is either within the limits, or rejected with a message that names its number.
-fn import_line(input: &[u8]) {
-    match Line::read(7, input) {
-        Ok(None) => assert!(input.iter().all(u8::is_ascii_whitespace)),
-        Ok(Some(line)) => {
-            assert!(line.number == 7 && line.text.len() <= TEXT_BYTES_MAX && line.user.len() <= 32);
-            assert!(line.at < 253_402_300_800_000 + 86_400_000, "after the year 9999");
-            let text = serde_json::to_vec(&line).expect("a line can be written");
-            assert_eq!(serde_json::from_slice::<Line>(&text).expect("the line decodes"), line);
-        }
-        Err(bad) => {
-            assert_readable(&bad.to_string());
-            assert!(bad.to_string().starts_with("line 7: "));
-        }
-    }
 }
 
 const WORDS: &[&str] = &[
@@ -103,7 +74,7 @@ const WORDS: &[&str] = &[
 ];
 
 fn config_seeds() -> Vec<Vec<u8>> {
-    let whole = config::load(None, empty()).map(|loaded| loaded.print()).unwrap_or_default();
+    let whole = config::load_with_additions(None, empty()).map(|(loaded, additions)| loaded.print_with(&additions)).unwrap_or_default();
     let small = "# a comment\n[node]\ndata_dir = \"x\"\n[edge]\norigins = [\"https://a.example\"]\n[limits]\nheartbeat_ms = 5_000\n";
     vec![whole.into_bytes(), small.as_bytes().to_vec(), b"[auth]\nsignup = \"closed\"\n[log]\nlevel = \"debug\"\n".to_vec()]
 }
@@ -113,12 +84,12 @@ fn config(input: &[u8]) {
     let folder = folder();
     let file = folder.path().join("hubbub.toml");
     std::fs::write(&file, input).expect("the file is written");
-    match config::load(Some(&file), empty()) {
+    match config::load_with_additions(Some(&file), empty()) {
         Err(error) => assert_readable(&error.to_string()),
-        Ok(loaded) => {
-            std::fs::write(&file, loaded.print()).expect("the file is written");
-            let again = config::load(Some(&file), empty()).expect("the printed configuration loads");
-            assert_eq!(again.to_json(), loaded.to_json());
+        Ok((loaded, additions)) => {
+            std::fs::write(&file, loaded.print_with(&additions)).expect("the file is written");
+            let (again, its_additions) = config::load_with_additions(Some(&file), empty()).expect("the printed configuration loads");
+            assert_eq!(again.to_json_with(&its_additions), loaded.to_json_with(&additions));
         }
     }
 }
@@ -130,7 +101,6 @@ fn admin_command_seeds() -> Vec<Vec<u8>> {
         r#"{"rotate_keys":{}}"#.to_owned(),
         format!(r#"{{"export":{{"room":"{ID}","after":3}}}}"#),
         r#"{"create_room":{"owner":"ann","kind":"group","settings":{"name":"x"},"members":["bob"]}}"#.to_owned(),
-        r#"{"backup":{"to":"somewhere"}}"#.to_owned(),
         r#"{"set_log_level":{"level":"debug"}}"#.to_owned(),
         r#"{"done":{}}"#.to_owned(),
         format!(r#"{{"room":{{"room":"{ID}"}}}}"#),

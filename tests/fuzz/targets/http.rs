@@ -140,7 +140,8 @@ impl SignedInApi {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let (router, access) = runtime.block_on(async {
             let config = Config { trusted_proxies: vec![IpAddr::V4(Ipv4Addr::LOCALHOST).into()], requests_max: 10, ..http_config() };
-            let TestRouter { auth, router, .. } = TestRouter::start(Default::default(), config, DirectoryScope::All).await;
+            let open = hubbub::auth::Config { signup: hubbub::auth::SignUpPolicy::Open, ..Default::default() };
+            let TestRouter { auth, router, .. } = TestRouter::start(open, config, DirectoryScope::All).await;
             (router, auth.sign_up(sign_up_request("ada"), origin()).await.expect("the user signs up").access)
         });
         Self { runtime, router, bearer: HeaderValue::from_str(&format!("Bearer {access}")).expect("a token is a header") }

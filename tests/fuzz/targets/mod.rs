@@ -58,7 +58,6 @@ pub const ALL: &[Target] = &[
     auth::TOKEN,
     folder::PATH,
     folder::IGNORE,
-    files::IMPORT_LINE,
     transfer::EXPORT,
     transfer::MARKUP,
     webhook::INCOMING,

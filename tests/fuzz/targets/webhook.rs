@@ -11,9 +11,7 @@ pub const INCOMING: Target = Target { name: "incoming_webhook", format: InputFor
 pub const BLOCKS: Target = Target { name: "slack_blocks", format: InputFormat::Json, seeds: block_seeds, feed: feed_blocks };
 pub const SCRIPTS: Target = Target { name: "script_webhook", format: InputFormat::Text(TOKENS), seeds: script_seeds, feed: feed_script };
 
-const TOKENS: &[&str] = &[
-    "payload=", "&", "+", "%", "%22", "%E9", "\"", "'", "\\", "\\u", "\\ud83d", "\\ude00", "\n", "\r\n\r\n", "--b", "{", "}", "None", "é",
-];
+const TOKENS: &[&str] = &["payload=", "&", "+", "%", "%22", "%E9", "\"", "\\", "\\u", "\\ud83d", "\n", "{", "}", "é"];
 
 fn seeds() -> Vec<Vec<u8>> {
     vec![
@@ -24,33 +22,21 @@ fn seeds() -> Vec<Vec<u8>> {
 
 fn feed(body: &[u8]) {
     match message_text(body) {
-        // A byte of Windows-1252 takes up to three in UTF-8.
-        Ok(text) => assert!(text.len() <= body.len() * if body.is_ascii() { 4 } else { 12 }),
+        Ok(text) => assert!(text.len() <= body.len() * 4),
         Err(error) => assert_readable(&error.detail),
     }
 }
 
 fn script_seeds() -> Vec<Vec<u8>> {
-    vec![
-        b"a=1&payload={\"text\": \"C++ & 90%\n\\ud83d caf\xe9\"}&b=2".into(),
-        b"payload=%7B%22text%22%3A+%22a%0Ab%22%7D".into(),
-        b"{'text': 'it's C:\\Users', 'mrkdwn': False}".into(),
-        b"--b\r\nContent-Disposition: form-data; name=\"payload\"\r\n\r\n{\"text\": \"a\"}\r\n--b--\r\n".into(),
-    ]
+    vec![br#"a=1&payload={"text": "C%2B%2B at 90%"}&b=2"#.into(), b"payload=%7B%22text%22%3A+%22a%5Cnb%22%7D".into()]
 }
 
-/// Text that a script pastes into a string arrives as if it had been escaped.
+/// Any text arrives in a form as it does in JSON.
 fn feed_script(body: &[u8]) {
     feed(body);
-    // Without a space, the text could pass for URL-encoded.
-    let text = format!("a {}", String::from_utf8_lossy(body).replace(['"', '\\', '%'], ""));
-    let post = |body: String| message_text(body.as_bytes()).ok();
-    let expected = post(serde_json::json!({ "text": text }).to_string());
-    assert_eq!(post(format!("payload={{\"text\": \"{text}\"}}")), expected);
-    // Within JSON that needs repair, this can start a form field.
-    if !text.contains("&payload=") {
-        assert_eq!(post(format!("{{\"text\": \"{text}\"}}")), expected);
-    }
+    let json = serde_json::json!({ "text": String::from_utf8_lossy(body) }).to_string();
+    let escaped: String = json.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    assert_eq!(message_text(format!("payload={escaped}").as_bytes()).ok(), message_text(json.as_bytes()).ok());
 }
 
 fn block_seeds() -> Vec<Vec<u8>> {

@@ -18,6 +18,7 @@ def populate(s: Session, directory: Path) -> None:
     s.create("ada", "group", "secret", ["ben"])
     room = s.create("ada", "group", "cached", ["ben"])
     document = s.call("ada", "POST", f"{room}/documents", {"title": "Minutes", "text": "Saved text."})["id"]
+    s.create("ada", "group", "uploads", ["ben"])
     s.sign_up("wendy")
     s.create("ada", "group", "widget", ["ben", "wendy"])
     s.call("ada", "PUT", f"{s.create('ada', 'group', 'stream', ['ben'])}/access", {"viewers": "anyone", "post": True})

@@ -11,7 +11,6 @@ CRASH_TEXT = "acknowledged just before the crash"
 
 
 def populate(s: Session) -> None:
-    s.sign_up("ada")  # The first user is the administrator.
     s.saved["refresh"] = s.sign_up("ben")["refresh"]
     for name in ["cleo", "olga"]:
         s.sign_up(name)

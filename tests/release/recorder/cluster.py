@@ -134,6 +134,8 @@ def save(store: Store, nodes: list[Node], s: Session, work: Path, archive: Path)
     with preserving(store.data, *(node.directory for node in nodes)), store.serve(), serve(nodes, s):
         for name in s.rooms:
             reads.get("ben", f"{s.room(name)}/messages", "a typo")
+            # The room's owner stored the receipt, whichever node received it.
+            reads.get("ada", f"{s.room(name)}/receipts", s.users["ben"])
         reads.get("ben", "/v1/rooms", "room 0", omit=("online",))
         offboarding.check_suspended(reads, s.saved["suspended tenant"])
         group = {"slots": status(nodes[0])["slots"], "nodes": {node.directory.name: status(node)["node"] for node in nodes}}

@@ -30,6 +30,9 @@ KIND_MARKERS = {
     "room_head_extra": [b"head", b"ordinal", b"sent_at"],
     "notify_account_extra": [b"devices", b"data_only"],
     "webhook_batch": [b"others_start", b"batch\xc3"],
+    "owned_shard": [b"shard", b"files", b"pages"],
+    "owned_page": [b"pages", b"revision", b"files"],
+    "message_silent": [b"silent\xc3"],
 }
 END_OF_ROWS = b"\xff" * 4
 TOMBSTONE_OFFSET = 4
@@ -66,7 +69,7 @@ def require_kinds_in_keyspace(source: Path, statements: list[str]) -> None:
 
 
 def require_kinds(source: Path, rows: list[bytes], excused: dict[str, str]) -> None:
-    listed = re.findall(r'"(?:type|record) (\w+)"', (source / "schema/src/level.rs").read_text())
+    listed = re.findall(r'"(?:type|record|event) (\w+)"', (source / "schema/src/level.rs").read_text())
     found = {kind for kind, markers in KIND_MARKERS.items() if any(all(marker in row for marker in markers) for row in rows)}
     require("stored kinds", {*map(snake_case, listed), *KIND_MARKERS}, found, excused)
 

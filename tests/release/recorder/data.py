@@ -18,6 +18,7 @@ from . import (
     chat,
     content,
     coverage,
+    custom_events,
     history,
     imports,
     integrations,
@@ -26,6 +27,7 @@ from . import (
     personal,
     privacy,
     push,
+    quota,
     recovery,
     room_types,
     tenants,
@@ -46,7 +48,12 @@ ENVIRONMENT = {
     "HUBBUB_STORE_SCRUB_INTERVAL_S": "0",
 }
 ENCRYPTION = {"HUBBUB_ENCRYPTION_KEY": base64.b64encode(b"the key of the release fixtures.").decode()}
-RECORDING = {"HUBBUB_LIMITS_USER_EVENTS_BURST": "1000", "HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST": "1000", "HUBBUB_STORE_BALLAST_BYTES": "0"}
+RECORDING = {
+    "HUBBUB_AUTH_SIGNUP": "open",
+    "HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST": "1000",
+    "HUBBUB_LIMITS_USER_EVENTS_BURST": "1000",
+    "HUBBUB_STORE_BALLAST_BYTES": "0",
+}
 
 
 def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cassandra: str) -> None:
@@ -84,7 +91,6 @@ def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cass
         manifest = observe(s) | {"environment": environment}
         if kind == "embedded":
             node.run("export", s.rooms["acme"], "--archive", str(output / "archive.zip"))
-            (output / "openapi.json.gz").write_bytes(gzip.compress(json.dumps(s.get(None, "/openapi.json")).encode(), mtime=0))
     (work / "manifest.json").write_text(json.dumps(manifest, indent=1, ensure_ascii=False))
     (work / "data").rename(work / "restarted")
     (work / "crashed").rename(work / "data")
@@ -96,8 +102,9 @@ def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cass
 
 
 def populate(node: Node, s: Session, mocks: Mocks) -> None:
-    # The first sign-up becomes the administrator only while no JWT issuer is configured.
     with node.serve({"HUBBUB_JWT_ISSUER": "", "HUBBUB_JWT_SECRET": ""}, crash=False) as s.url:
+        s.sign_up("ada")
+        node.run("user", "promote", "ada")
         chat.populate(s)
     with node.serve(mocks.environment | browser.ENVIRONMENT, crash=False) as s.url:
         accounts.populate(s, mocks)
@@ -109,6 +116,8 @@ def populate(node: Node, s: Session, mocks: Mocks) -> None:
         tenants.populate(s)
         imports.populate(s)
         history.populate(s)
+        custom_events.populate(s)
+        quota.populate(s)
         browser.populate(s, node.directory)
     with node.serve(mocks.environment | mocks.sign_on | push.configure(node.directory, mocks), crash=False) as s.url:
         room_types.populate(s)
@@ -133,7 +142,7 @@ def observe(s: Session) -> dict[str, Any]:
     # The first two wait for their pending jobs, which change the room list.
     for feature in [privacy, personal, chat, accounts, content, moderation, browser, applications, imports, integrations, tenants]:
         feature.check(s, checks)
-    for feature in [room_types, offboarding, recovery, push, history]:
+    for feature in [room_types, offboarding, recovery, push, history, custom_events, quota]:
         feature.check(s, checks)
     return {
         "users": s.users,

@@ -1,7 +1,4 @@
-"""Records pending jobs: e-mail of every purpose, a security notice, a photo's conversion and a tenant's erasure.
-
-An issuer sets the installation up, so its sign-up is also limited to the node's machine.
-"""
+"""Records pending jobs: e-mail of every purpose, a security notice, a photo's conversion and a tenant's erasure."""
 
 import subprocess
 from pathlib import Path
@@ -33,7 +30,7 @@ def record(binary: Path, output: Path, work: Path) -> None:
     checks = Checks(s)
     with preserving(work / "data"):
         node.run("backup", "backup")
-        coverage.require_rows(work / "backup", *QUEUES, "!local-signup")
+        coverage.require_rows(work / "backup", *QUEUES)
         with node.serve({}, crash=True) as s.url:
             offboarding.check_erased(checks, tenant)
     write_manifest(work, s, {"jobs": checks}, ENVIRONMENT)

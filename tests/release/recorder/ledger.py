@@ -18,6 +18,7 @@ def record(binary: Path, output: Path, work: Path) -> None:
     checks = Checks(s)
     with node.serve({}, crash=False) as s.url:
         s.sign_up("ada")
+        node.run("user", "promote", "ada")
         s.saved["refresh"] = s.sign_up("ben")["refresh"]
         privacy.add_users_to_erase(s)
         node.run("backup", "backup")

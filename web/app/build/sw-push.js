@@ -2,6 +2,10 @@
 
 /** @typedef {{ type: 'message' | 'clear' | 'test' | 'call' | 'call_handled' | 'call_missed' | 'report' | 'reminder', room: string, seq: number, title?: string, body?: string, silent?: boolean }} Push */
 
+const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
+
+/** @typedef {Partial<Record<Push['type'], string>>} Texts */
+/** @type {Record<string, Texts> & { en: Texts }} */
 const FALLBACK_TEXT = {
   en: {
     message: 'New message',
@@ -29,8 +33,14 @@ const FALLBACK_TEXT = {
   },
 };
 
-/** @type {(push: Push) => string} */
+/** @type {(push: Push) => string | undefined} */
 const fallbackText = ({ type }) => (FALLBACK_TEXT[navigator.language.slice(0, 2)] ?? FALLBACK_TEXT.en)[type];
+
+/**
+ * TypeScript's library lacks `renotify`.
+ * @type {(title: string, options: NotificationOptions & { renotify: boolean }) => Promise<void>}
+ */
+const notify = (title, options) => worker.registration.showNotification(title, options);
 
 const SERVER_SCOPE = '00000000-0000-0000-0000-000000000000';
 const OTHER_PAGES = /^(v1|docs|email|join|oidc|reset|setup)|^[^/?]*\./;
@@ -44,14 +54,14 @@ function enqueue(event, push) {
   event.waitUntil(pushes);
 }
 
-self.addEventListener('push', (event) => enqueue(event, event.data.json()));
+worker.addEventListener('push', (event) => event.data && enqueue(event, event.data.json()));
 
 // A page without Web Push passes on the messages from its socket.
-self.addEventListener('message', (event) => {
+worker.addEventListener('message', (event) => {
   if (event.data?.show) enqueue(event, event.data.show);
 });
 
-self.addEventListener('notificationclick', (event) => {
+worker.addEventListener('notificationclick', (event) => {
   const { room, seq, path } = event.notification.data;
   event.notification.close();
   event.waitUntil(openMessage(path ?? (seq ? `r/${room}/${seq}` : '')));
@@ -62,7 +72,7 @@ async function showPush(push) {
   if (push.type.startsWith('call')) return showCall(push);
   if (push.type === 'report') return showReport(push);
   if (push.type === 'reminder') return showReminder(push);
-  const [shown] = await self.registration.getNotifications({ tag: push.room });
+  const [shown] = await worker.registration.getNotifications({ tag: push.room });
   if (push.type === 'clear') {
     if (shown && shown.data.seq <= push.seq) shown.close();
     return;
@@ -72,7 +82,7 @@ async function showPush(push) {
   const seqs = [...new Set([...earlier, push.seq])].slice(-100);
   const newest = shown && shown.data.seq > push.seq ? shown.data : push;
   const title = newest.title ?? 'Hubbub';
-  await self.registration.showNotification(seqs.length > 1 ? `(${seqs.length > 99 ? '99+' : seqs.length}) ${title}` : title, {
+  await notify(seqs.length > 1 ? `(${seqs.length > 99 ? '99+' : seqs.length}) ${title}` : title, {
     body: newest.body ?? fallbackText(push),
     icon: 'icon.svg',
     tag: push.room,
@@ -85,10 +95,10 @@ async function showPush(push) {
 /** A call has its own notification, so that a message cannot replace it. @type {(push: Push) => Promise<void>} */
 async function showCall(push) {
   const [tag, isRinging] = [`call:${push.room}`, push.type === 'call'];
-  const [shown] = await self.registration.getNotifications({ tag });
+  const [shown] = await worker.registration.getNotifications({ tag });
   if (shown && (shown.data.seq > push.seq || (isRinging && shown.data.seq === push.seq))) return;
   if (push.type === 'call_handled') return shown?.close();
-  await self.registration.showNotification(push.title ?? 'Hubbub', {
+  await notify(push.title ?? 'Hubbub', {
     body: fallbackText(push),
     icon: 'icon.svg',
     tag,
@@ -100,7 +110,7 @@ async function showCall(push) {
 
 /** One notification per queue. It has no `seq`, so reading a room does not close it. @type {(push: Push) => Promise<void>} */
 function showReport(push) {
-  return self.registration.showNotification('Hubbub', {
+  return notify('Hubbub', {
     body: fallbackText(push),
     icon: 'icon.svg',
     tag: `report:${push.room}`,
@@ -112,7 +122,7 @@ function showReport(push) {
 /** It has no `seq`, so reading the room does not close it. @type {(push: Push) => Promise<void>} */
 function showReminder(push) {
   const path = `r/${push.room}/${push.seq}`;
-  return self.registration.showNotification(push.title ? `${fallbackText(push)}: ${push.title}` : fallbackText(push), {
+  return notify([fallbackText(push), push.title].filter(Boolean).join(': '), {
     body: push.body,
     icon: 'icon.svg',
     tag: `reminder:${path}`,
@@ -124,11 +134,11 @@ function showReminder(push) {
 
 /** @type {(path: string) => Promise<unknown>} */
 async function openMessage(path) {
-  const { scope } = self.registration;
-  const pages = await self.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  const { scope } = worker.registration;
+  const pages = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true });
   // Only the chat listens for the message below. It navigates without a reload, which keeps uploads running.
   const chat = pages.find(({ url }) => url.startsWith(scope) && !OTHER_PAGES.test(url.slice(scope.length)));
-  if (!chat) return self.clients.openWindow(scope + path);
+  if (!chat) return worker.clients.openWindow(scope + path);
   if (path) chat.postMessage({ open: `/${path}` }, []);
   return chat.focus();
 }

@@ -71,7 +71,8 @@ class HubbubChat extends HTMLElement {
 
   attributeChangedCallback(name: string, before: string | null, after: string | null): void {
     if (before === after) return;
-    if (CONNECTION_ATTRIBUTES.includes(name)) this.reconnect();
+    if (name === 'viewer-token' && before && after && this.#view?.retry) this.#view.retry();
+    else if (CONNECTION_ATTRIBUTES.includes(name)) this.reconnect();
     else this.#render();
   }
 
@@ -109,6 +110,7 @@ class HubbubChat extends HTMLElement {
   }
 
   #source(): Source {
+    const viewerToken = this.#attribute('viewer-token');
     return {
       url: this.#attribute('url')?.match(/\S+/g) ?? [HOME],
       view: this.#attribute('view') ?? 'live',
@@ -117,7 +119,8 @@ class HubbubChat extends HTMLElement {
       workspace: this.#attribute('workspace'),
       wait: this.hasAttribute('wait'),
       tokenUrl: this.#attribute('token-url'),
-      viewerToken: this.#attribute('viewer-token'),
+      viewerToken,
+      getViewerToken: viewerToken ? () => this.#attribute('viewer-token') ?? viewerToken : undefined,
       onError: (error) => void this.dispatchEvent(new CustomEvent('hubbub-error', { detail: error })),
       onUnread: (count) => void this.dispatchEvent(new CustomEvent('hubbub-unread', { detail: count })),
     };

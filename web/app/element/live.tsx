@@ -7,7 +7,8 @@ import { createView, type Source, type View } from './view';
 
 const MESSAGES_MAX = 150;
 
-export function mount(shadow: ShadowRoot, { url, room, name, workspace, wait, tokenUrl, viewerToken: token, onError }: Source): View {
+export function mount(shadow: ShadowRoot, attributes: Source): View {
+  const { url, room, name, workspace, wait, tokenUrl, viewerToken: token, getViewerToken, onError } = attributes;
   if (!room === !name) throw new TypeError('<hubbub-chat> needs either a `name` or a `room`');
   const restart = (): void => {
     viewer.stop();
@@ -15,8 +16,9 @@ export function mount(shadow: ShadowRoot, { url, room, name, workspace, wait, to
   };
   const signIn = tokenUrl ? optionalSignIn(tokenUrl, restart, onError) : undefined;
   const getToken = signIn?.getToken;
-  const source = { url, room, name, workspace, wait, token, getToken };
+  const source = { url, room, name, workspace, wait, token, getToken, getViewerToken };
   const viewer = new RoomViewer({ ...source, reactions: 'totals', maxMessages: MESSAGES_MAX, skipAhead: true });
   viewer.on('error', onError);
-  return createView(shadow, (props) => <LiveChat viewer={viewer} {...props} />, signIn?.cancel);
+  const view = createView(shadow, (props) => <LiveChat viewer={viewer} {...props} />, signIn?.cancel);
+  return { ...view, retry: () => viewer.start() };
 }

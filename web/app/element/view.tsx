@@ -16,6 +16,8 @@ export interface Source {
   wait?: boolean;
   tokenUrl?: string;
   viewerToken?: string;
+  /** Returns the current value of `viewerToken`, which the page may replace. */
+  getViewerToken?: () => string;
   onError: (error: Error) => void;
   onUnread?: (count: number) => void;
 }
@@ -29,6 +31,8 @@ export interface ViewProps extends CommonProps {
 export interface View {
   render(props: ViewProps): void;
   unmount(): void;
+  /** Connects again if the view has stopped. A view that has this method renews its viewer token by itself. */
+  retry?(): void;
 }
 
 const styles = new CSSStyleSheet();

@@ -5,7 +5,6 @@ import { createRoot } from 'react-dom/client';
 import { App } from './App';
 import './app.css';
 import { FEATURES } from './features';
-import { guardPosts } from './files/guardPosts';
 import { applyAppearance } from './model/appearance';
 import { Engine } from './model/engine';
 import { applyTheme } from './model/theme';
@@ -18,8 +17,7 @@ watchRetries();
 applyTheme();
 applyAppearance();
 const root = document.getElementById('root')!;
-const engine = new Engine();
-guardPosts(engine.client);
+const engine = new Engine(FEATURES);
 words.then(() => {
   createRoot(root).render(<App engine={engine} />);
   void engine.boot();

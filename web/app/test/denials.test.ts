@@ -23,7 +23,7 @@ test.each([
   ['blocked', 'denied.block'],
   ['blocked_link_creator', 'denied.blockedInviter'],
   ['moderation_rule', 'denied.rule'],
-  ['not_a_contact', 'denied.block'],
+  ['not_a_contact', 'denied.contact'],
   ['target_banned', 'denied.ban'],
   ['target_declined', 'denied.declined'],
   ['target_too_many_requests', 'denied.requestLimit'],
@@ -36,6 +36,10 @@ test.each([
 
 test("a sanction quotes the moderator's text", () => {
   expect(sentence({ code: 'forbidden', message: 'reworded: spam: twice', reason: 'timed_out' })).toBe('You are timed out. “spam: twice”');
+});
+
+test("the server's advice about a contact is not quoted", () => {
+  expect(sentence({ code: 'forbidden', message: 'reworded: advice', reason: 'not_a_contact' })).toBe(en['denied.contact']);
 });
 
 test('slow mode states the delay of the error, rounded up', () => {

@@ -15,7 +15,7 @@ setApp({ rooms: { room: { state: { encrypted_since: 5 } } as Room } });
 const event = (seq: number, message: object) => ({ room: 'room', seq, cmid: `${seq}`, body: { message } }) as Event;
 
 test('plaintext messages and edits are hidden if they follow the start of encryption', () => {
-  const plaintexts = new Plaintexts(vi.fn(), vi.fn());
+  const plaintexts = new Plaintexts(vi.fn(), vi.fn(), vi.fn());
   const earlier = event(3, { text: 'earlier' });
   expect(plaintexts.reveal(earlier, { seq: 4, at: 0, text: 'edited' }).text).toBe('edited');
   const hidden = { unreadable: true, text: expect.stringContaining('forged') };
@@ -25,7 +25,7 @@ test('plaintext messages and edits are hidden if they follow the start of encryp
 
 test('a key that arrives during a failing attempt causes another, and a success is final', async () => {
   const decrypt = vi.fn(async (): Promise<Decrypted> => ({ content: { text: 'hello' }, trust: 'unverified' }));
-  const plaintexts = new Plaintexts(decrypt.mockResolvedValueOnce({ failure: 'key_pending' }), vi.fn());
+  const plaintexts = new Plaintexts(decrypt.mockResolvedValueOnce({ failure: 'key_pending' }), vi.fn(), vi.fn());
   const message = event(6, { text: '', encrypted: {} });
   expect(plaintexts.reveal(message, undefined).unreadable).toBe(true);
   for (let round = 0; round < 2; round++) {
@@ -64,4 +64,14 @@ test.each([
 ])('%s finds %s', (query, text, marked) => {
   expect(termsOf(query).filter((term) => !searchable(text).includes(term))).toEqual([]);
   expect(matchingWords(text, termsOf(query)).join('')).toBe(marked);
+});
+
+test.each([
+  ['before_join', { text: 'original', warning: expect.stringContaining('edited later') }],
+  ['tampered', { unreadable: true }],
+] as const)('an edit that fails with %s', async (failure, shown) => {
+  const decrypt = async (_: Event, original?: Event): Promise<Decrypted> =>
+    original ? { failure } : { content: { text: 'original' }, trust: 'unverified' };
+  const edit = { seq: 7, at: 0, text: '', event: event(7, {}) };
+  expect(await new Plaintexts(decrypt, vi.fn(), vi.fn()).read(event(6, { encrypted: {} }), edit)).toMatchObject(shown);
 });

@@ -25,7 +25,7 @@ beforeEach(() => {
 async function openPage(user: string = 'ann') {
   vi.resetModules();
   (await import('../src/words')).speak('en', en);
-  const { RequestError: PageError } = await import('@hubbub/sdk');
+  const { MemoryOutbox, Outbox, RequestError: PageError } = await import('@hubbub/sdk');
   const { UploadQueue } = await import('../src/files/uploadQueue');
   const { loadContents } = await import('../src/files/storedContents');
   const { sendWithFiles, useFiles } = await import('../src/files/store');
@@ -37,15 +37,18 @@ async function openPage(user: string = 'ann') {
     if ('post' in act) posted.push(act.post);
   });
   const upload = vi.fn(async (_room: string, file: File, _options: UploadOptions) => ({ attachment: { id: await file.text() } }));
-  const outbox = { entries: [] as Entry[], reload: vi.fn() };
+  const store = new MemoryOutbox();
+  store.put = send;
+  const outbox = new Outbox({ store, send: vi.fn(), headOf: () => 0 });
   const room = { log: { head: 0 }, state: { head: 7 } };
   const client = { connection, on, outbox, rooms: { on: vi.fn(), encrypted: new Map(), all: new Map([['room', room]]) } };
-  const queue = new UploadQueue(client as unknown as Client, { upload } as unknown as FilesApi, { put: send });
+  const queue = new UploadQueue(client as unknown as Client, { upload } as unknown as FilesApi);
   unsent.open(user);
   queue.open(user);
   const uploads = () => useFiles.getState().uploads;
   return {
     queue,
+    store,
     outbox,
     room,
     send,
@@ -93,7 +96,7 @@ test.each(['too_long', 'read_only'])('an upload that fails with %s waits for the
 
 test('a message that the outbox refuses is kept, and can be retried', async () => {
   const page = await openPage();
-  page.send.mockRejectedValueOnce(new RequestError('busy', 'the outbox is full'));
+  vi.spyOn(page.outbox, 'add').mockRejectedValueOnce(new RequestError('busy', 'the outbox is full'));
   page.connect();
   await page.say('Budget', 'figures');
   await vi.waitUntil(() => page.shown()[0]?.failed);
@@ -177,7 +180,7 @@ test('a message that may have been posted is repeated with its cmid and the earl
 test('a message that is still in the outbox is not added again', async () => {
   const entry = await crashWhilePosting();
   const page = await openPage();
-  page.outbox.entries.push(entry);
+  page.store.entries.set(entry.cmid, entry);
   page.connect();
   await vi.waitUntil(() => page.stored().length === 0);
   expect(posted).toEqual([]);

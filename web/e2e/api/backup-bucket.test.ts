@@ -50,6 +50,20 @@ test.each<[string, RegExp, Fault[]]>([
   expect(await run('backup', 'verify', to)).toMatchObject({ files: 1 });
 });
 
+test('a restore from the bucket repeats an erasure, although the data directory is lost', async ({ onTestFinished }) => {
+  await run('user', 'add-all', node.file('users', 'leaver\n'));
+  await run('backup', 's3://backups/daily/1');
+  await run('user', 'delete', 'leaver', '--yes');
+  onTestFinished(() => {
+    delete node.env.HUBBUB_NODE_DATA_DIR;
+  });
+  const trial = async (): Promise<unknown> => {
+    node.env.HUBBUB_NODE_DATA_DIR = join(node.directory, randomUUID());
+    return run('restore', '--trial', 's3://backups/daily/1');
+  };
+  await expect.poll(trial, { timeout: 30_000 }).toMatchObject({ erasures: 1 });
+});
+
 test('a refusal is not retried', async () => {
   inject(/^PUT \/backups/, [{ status: 403, code: 'AccessDenied' }]);
   await expect(run('backup', 's3://backups/refused')).rejects.toThrow('AccessDenied');

@@ -65,7 +65,7 @@ test('an incremental backup shares unchanged files, and outlives the previous on
 test('a streamed backup restores from a pipe or a compressed file, and a truncated one is refused', () => {
   const archive = run('data', ['backup', '-']);
   expect(String(execFileSync('tar', ['-tf', '-'], { input: archive }))).toMatch(/^journal\n[^]*\nmanifest\n$/);
-  expect(json('piped', 'restore -', archive)).toMatchObject({ files: 2 });
+  expect(json('piped', 'restore - --no-ledger', archive)).toMatchObject({ files: 2 });
   expect(readFileSync(part('piped')).equals(readFileSync(part('data')))).toBe(true);
   writeFileSync(path('backup.tgz'), gzipSync(archive));
   expect(json('data', 'backup verify backup.tgz')).toMatchObject({ files: 2 });
@@ -134,7 +134,7 @@ test('a file that is deleted during a backup fails neither it nor later backups,
   const { stdout } = await stalledBackup();
   await ann.json('DELETE', `/v1/rooms/${room}/messages/${seq}`);
   await eventually(() => existsSync(path('data/files', large.attachment.id))).toBe(false);
-  expect(json('raced', 'restore -', await buffer(stdout))).toMatchObject({ files: 3 });
+  expect(json('raced', 'restore - --ledger data/erasures.jsonl', await buffer(stdout))).toMatchObject({ files: 3 });
   expect(json('raced', 'backup later')).toMatchObject({ files: 3 });
 });
 

@@ -20,7 +20,7 @@ const rest = (text: string, key = uuidv7()) =>
   ann.client.auth.ask<Landed>(`/v1/rooms/${room}/messages`, { method: 'POST', body: { text }, key });
 
 async function configure(options: Partial<SetBeforeSendHook> = {}) {
-  hook.secret = (await backend.server.webhooks.setBeforeSend({ url: hook.url, timeout_ms: 5000, on_failure: 'block', ...options })).secret;
+  hook.secret = (await backend.server.webhooks.setBeforeSend({ url: hook.url, timeout_ms: 5000, ...options })).secret;
 }
 
 beforeAll(async () => {
@@ -47,6 +47,25 @@ test("it reviews an author's edit of custom data, but not the server API's", asy
   expect((await backend.server.history(room, seq)).events.map(({ body }) => body)).toEqual(
     [10, 20].map((price) => ({ edit_custom: { target: seq, custom: { price } } })),
   );
+});
+
+test("it reviews a forward's original, which it can refuse but not change", async () => {
+  const source = await backend.room(ann, ben);
+  const { seq } = await backend.server.post({ room: source, user: ben.id, text: 'call 555' });
+  const forward = (key = uuidv7()) =>
+    ann.client.auth.ask<Landed>(`/v1/rooms/${room}/forwards`, { method: 'POST', body: { room: source, seq, text: 'look' }, key });
+  const answerOriginal = (reply: Reply) => {
+    hook.respond = ({ data }) => (data.message.text === 'call 555' ? reply : { body: { action: 'allow' } });
+  };
+  answerOriginal(REJECT);
+  await expect(forward()).rejects.toMatchObject({ code: 'forbidden', reason: 'hook_rejected', message: 'No phone numbers' });
+  answerOriginal(rewrite('call ***'));
+  await expect(forward()).rejects.toMatchObject({ code: 'forbidden', reason: 'hook_rejected' });
+  answerOriginal(rewrite('call 555'));
+  const first = await forward('accepted');
+  expect(hook.attempts.slice(-2)).toMatchObject(['call 555', 'look'].map((text) => ({ data: { room, user: ann.id, message: { text } } })));
+  answerOriginal(REJECT);
+  expect(await forward('accepted')).toEqual(first);
 });
 
 test('it rewrites and rejects posts and edits, but not those of the server API', async () => {

@@ -75,6 +75,8 @@ test('it accepts forms and idempotency keys, and refuses bad payloads', async ()
   expect([await form(), await form()]).toEqual(['200 ok', '200 ok']);
   for (const body of ['', '[]', '{"text":1}', '{"text":" "}']) expect(await send(body)).toMatch(/^400 .*non-empty `text`/);
   expect(await send('{')).toMatch(/^400 .*not valid JSON: EOF/);
+  expect(await send("{'text': 'a'}")).toMatch(/^400 .*key must be a string/);
+  expect(await send('payload=%7B%22text%22%3A%22caf%E9%22%7D')).toMatch(/^400 .*not UTF-8/);
   expect(await send(JSON.stringify({ text: 'x'.repeat(1 << 20) }))).toMatch(/^413/);
   expect(await backend.texts(room)).toEqual([...before, 'a & ü']);
 });

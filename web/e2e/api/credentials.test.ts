@@ -74,7 +74,7 @@ describe('links and codes', () => {
   test('a fresh sign-in counts as recent, and re-authentication needs the password', async () => {
     const deputy = await newAdmin();
     const require = (value: boolean) => deputy.ask('PATCH /admin/settings', { require_recent_sign_in: value });
-    expect(await require(true)).toEqual({ message_requests: false, require_recent_sign_in: true });
+    expect(await require(true)).toMatchObject({ message_requests: false, require_recent_sign_in: true });
     await expect(deputy.ask('POST /auth/reauthenticate', {})).rejects.toThrow('reauthentication_required');
     await expect(deputy.ask('POST /auth/reauthenticate', { password: 'a wrong guess' })).rejects.toThrow(/ 40[13] /);
     await deputy.ask('POST /auth/reauthenticate', { password: deputy.password });

@@ -80,7 +80,7 @@ test('a silent message notifies nobody, and a custom-only one has no empty body'
   const { seq } = await post({ custom: { loot: 7 } });
   await until(() => expect(ben.device.pushes).toEqual([{ type: 'message', room, seq, user: ben.id, title: 'Alex Admin · Match' }]));
   const admin = new NotificationsApi(backend.client(backend.admin.access).auth.ask);
-  expect(await admin.explain(room, silent.seq, ben.id)).toMatchObject({ reason: 'imported' });
+  expect(await admin.explain(room, silent.seq, ben.id)).toMatchObject({ reason: 'silent' });
 });
 
 test("a silent message is in its author's export, and is erased with the account", async () => {
@@ -109,4 +109,44 @@ test('an imported message has its original time, live and in history', async () 
       [now.at, undefined],
     ]);
   }
+});
+
+test('the SDK keeps a count exact behind more silent messages than the server lists', async () => {
+  const [ann, ben] = [await backend.user(), await backend.user()];
+  const room = await backend.room(ann, ben);
+  const first = await backend.server.post({ room, user: ben.id, text: 'First' });
+  const second = await backend.server.post({ room, user: ben.id, text: 'Second' });
+  await backend.server.post({ room, user: ben.id, text: 'Third' });
+  for (const _ of range(1, 2))
+    await backend.server.postBatch(range(1, 600).map(() => ({ room, user: ben.id, text: 'Tick', silent: true })));
+  onTestFinished(trackUnread(ann.client));
+  ann.client.start();
+  const counts = (count: number) => until(() => expect(unreadCount(ann.client.rooms.all.get(room)!)).toBe(count));
+  await counts(3);
+  ann.client.read(room, first.seq, first.ordinal);
+  await counts(2);
+  await backend.server.deleteMessage(room, second.seq);
+  await counts(1);
+});
+
+test('an edit of a silent message mentions nobody', async () => {
+  const ann = await backend.connectedUser();
+  const room = await backend.room(ann);
+  const card = await backend.server.postSystemMessage(room, { text: 'Third in the queue', silent: true });
+  await backend.server.editMessage(room, card.seq, { text: `<@${ann.id}> is next` });
+  const { seq } = await backend.server.postSystemMessage(room, { text: `<@${ann.id}>, your turn` });
+  await until(() => expect(ann.client.rooms.all.get(room)?.state.mentions).toEqual([seq]));
+  expect(await ann.client.auth.ask(`/v1/rooms/${room}`)).toMatchObject({ mentions: [seq] });
+});
+
+test('mentions that share a time are all listed in Activity', async () => {
+  const [ann, ben] = [await backend.user(), await backend.user()];
+  const room = await backend.room(ann, ben);
+  await backend.server.postBatch(range(1, 40).map((number) => ({ room, user: ben.id, text: `<@${ann.id}> ${number}` })));
+  const api = new NotificationsApi(ann.client.auth.ask);
+  await until(async () => {
+    const first = await api.activity({ limit: 25 });
+    const second = await api.activity({ limit: 25, cursor: first.cursor });
+    expect([...first.items, ...second.items].map(({ seq }) => seq)).toEqual(range(2, 41).reverse());
+  });
 });

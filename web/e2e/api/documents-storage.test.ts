@@ -104,7 +104,7 @@ test('three editors on three nodes, one offline for a while, converge after the 
   onTestFinished(() => cluster.stop());
   await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length).toBe(3);
   // Ownership must not change between finding the owner and killing it.
-  cluster.command(0, ['cluster', 'rebalance', '--at-once', '0']);
+  cluster.command(0, ['cluster', 'rebalance', '--max-moves', '0']);
   const api = new Api(cluster.urls[0]!);
   const users = [await api.person('Ann'), await api.person('Ben'), await api.person('Cy')];
   const room = await until(() => api.room(users[0]!, 'group', { name: 'Team' }, users.slice(1)));

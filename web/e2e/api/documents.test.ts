@@ -35,7 +35,7 @@ beforeAll(async () => {
 afterAll(() => node?.stop());
 
 test('editors see text and cursors, and the room gains no event', async () => {
-  const info = await create('\ufeffone\r\ntwo');
+  const info = await create('one\r\ntwo');
   const [first, second] = [await open(ann, info), await open(ben, info)];
   first.select(4, 7);
   second.text.insert(0, '😀 ');
@@ -179,9 +179,11 @@ test('a timeout, removal, archiving and encryption apply to open editors', async
   const hidden = await create('plover');
   const shared = await open(ann, hidden);
   await api.ask('PUT', `/v1/rooms/${hidden.room}/encryption`, ann);
-  const refused = [append(shared, '!'), stored(hidden), as(ann).create(hidden.room)];
+  const refused = [append(shared, '!'), as(ann).update(hidden.room, hidden.id, { title: 'new' }), as(ann).create(hidden.room)];
   expect(await Promise.all(refused.map(codeOf))).toEqual(['forbidden', 'forbidden', 'forbidden']);
-  expect((await as(ann).search('plover in:Team')).hits).toEqual([]);
+  expect([await stored(hidden), (await open(ann, hidden)).text.toJSON()]).toEqual(['plover', 'plover']);
+  expect(await as(ann).list(hidden.room)).toMatchObject({ can_edit: false, documents: [{ id: hidden.id }] });
+  expect((await as(ann).search('plover')).hits).toHaveLength(1);
 });
 
 test('a malformed update is refused and changes nothing', async () => {

@@ -21,7 +21,7 @@ const totals: Totals = {};
 const serverAt = (node: number) => new ServerClient({ base: group.urls[node % 3]!, apiKey });
 
 beforeAll(async () => {
-  group = await Group.start(3, { HUBBUB_LIMITS_UNAUTHENTICATED_PER_ADDRESS_MAX: '1000' });
+  group = await Group.start(3, { HUBBUB_LIMITS_UNAUTHENTICATED_PER_ADDRESS_MAX: '1000', HUBBUB_AUTH_DIRECTORY: 'all' });
   apiKey = await until(() => group.command(0, ['apikey', 'create']).trim());
 });
 afterAll(async () => {

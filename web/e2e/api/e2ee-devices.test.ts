@@ -1,8 +1,10 @@
 // The SDK's encryption entry point: messages, tampering, rotation, recovery and identities.
 
 import 'fake-indexeddb/auto';
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { messageOf, uuidv7, type Event } from '@hubbub/sdk';
-import { Verifier } from '@hubbub/sdk/e2ee';
+import { generateRecoveryKey, Verifier } from '@hubbub/sdk/e2ee';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { Backend } from '../src/backend';
 import { historyOf, KeyDevices, sessionOf, type KeyDevice } from '../src/key-device';
@@ -12,8 +14,8 @@ import { until } from '../src/notified';
 let backend: Backend, devices: KeyDevices, ann: KeyDevice, ben: KeyDevice, room: string;
 
 beforeAll(async () => {
-  backend = await Backend.start();
-  devices = new KeyDevices(backend.server, [backend.node.url]);
+  backend = await Backend.start({ HUBBUB_AUTH_DIRECTORY: 'all' });
+  devices = new KeyDevices(backend.withPrivacyScope(), [backend.node.url]);
 });
 beforeEach(async () => {
   [ann, ben] = await Promise.all([devices.open(), devices.open()]);
@@ -128,6 +130,20 @@ test('keys rotate when a device or member is removed, even if the sender has not
   expect([await ben.read(await ann.send(room, 'back')), await ben.read(absent)]).toEqual(['back', 'before_join']);
 });
 
+test('an edit is readable only by those who can read the message', async () => {
+  const message = await ann.send(room, 'before');
+  const late = await devices.open();
+  await ann.client.now(room, { invite: { user: late.user } });
+  await late.sees(room);
+  const edited = await edit(ann, message.seq, '"'.repeat(8_000));
+  await late.client.rooms.load(room, {});
+  expect([await late.read(edited, message), await late.read(edited)]).toEqual(['before_join', 'before_join']);
+  expect(await late.read(await ann.send(room, 'same session'))).toBe('same session');
+  for (const reader of [ann, ben])
+    expect([await reader.read(edited, message), await reader.read(edited)]).toEqual(Array(2).fill('"'.repeat(8_000)));
+  await expect(edit(await devices.open(ann.user), message.seq, 'blind')).rejects.toMatchObject({ code: 'forbidden' });
+});
+
 test('a member who is removed during key distribution can read after rejoining', async () => {
   const realFetch = fetch;
   const spy = vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, options) => {
@@ -213,6 +229,21 @@ test.each([false, true])('a changed identity is reported until it is accepted (v
   await regards(ann, ben.user, 'unverified');
 });
 
+test('a refused reset or replacement leaves the device with its identity and backup', async () => {
+  const key = generateRecoveryKey();
+  expect([await ben.e2ee.createRecoveryKey({ key }), await ben.e2ee.createRecoveryKey({ key })]).toEqual([key, key]);
+  const limited = new KeyDevices(backend.server, [backend.node.url]);
+  const next = await limited.open(ben.user);
+  devices.all.push(next);
+  await next.e2ee.restore(key);
+  await expect(next.e2ee.resetIdentity()).rejects.toMatchObject({ code: 'forbidden' });
+  await expect(next.e2ee.createRecoveryKey()).rejects.toMatchObject({ code: 'forbidden' });
+  await next.e2ee.sync();
+  await hasStatus(next, { signed: true, backup: 'active' });
+  expect(await next.e2ee.machine.crossSigningStatus()).toMatchObject({ hasMaster: true });
+  await regards(next, ben.user, 'verified');
+});
+
 test('two first devices agree on one identity', async () => {
   const user = await devices.user();
   const both = await Promise.all([devices.open(user), devices.open(user)]);
@@ -252,4 +283,31 @@ test('invalid keys and inbox messages of one member do not affect the others', a
   }
   expect(await ben.read(await ann.send(room, 'unaffected'))).toBe('unaffected');
   expect(ben.errors).toEqual([]);
+});
+
+test.each(['before', 'after'])('a restore loses no keys of a key backup that began %s the server’s backup', async (when) => {
+  const { node } = backend;
+  const user = await devices.user();
+  const open = () => devices.open(user, user);
+  const key = generateRecoveryKey();
+  const first = await open();
+  await ann.client.now(room, { invite: { user } });
+  if (when === 'before') await first.e2ee.createRecoveryKey({ key });
+  await first.close();
+  const event = await ann.send(room, 'not yet saved');
+  const backup = join(node.directory, `backup-${when}`);
+  node.command(['backup', backup]);
+  const second = await open();
+  await second.e2ee.createRecoveryKey({ key });
+  await hasStatus(second, { backup: 'active', unsavedKeys: 0 });
+  await devices.close();
+  await node.end();
+  const old = `${node.dataDir}-${when}`;
+  renameSync(node.dataDir, old);
+  node.command(['restore', backup, '--ledger', join(old, 'erasures.jsonl')]);
+  await node.run();
+  await hasStatus(await open(), { backup: 'active', unsavedKeys: 0 });
+  const next = await devices.open(user);
+  await next.e2ee.restore(key);
+  expect(await next.read(event)).toBe('not yet saved');
 });

@@ -39,6 +39,12 @@ const keysOf = async (by: AppUser, user: AppUser) => (await call<QueriedKeys>(by
 const send = (by: AppUser, to: object, data: string, id = uuidv7()) =>
   call<SentToDevices>(by, 'POST', 'keys/messages', { id, messages: [{ to, data }] });
 
+/** A session that may delete the account. */
+const trusted = async ({ id }: AppUser) => ({
+  id,
+  client: backend.client((await backend.withPrivacyScope().issueToken(id, { device: uuidv7() })).access),
+});
+
 async function register(user: AppUser, key = 'key', device = uuidv7()) {
   await call(user, 'PUT', `keys/devices/${device}`, {
     keys: signed(key),
@@ -48,7 +54,7 @@ async function register(user: AppUser, key = 'key', device = uuidv7()) {
 }
 
 beforeAll(async () => {
-  backend = await Backend.start(SETTINGS);
+  backend = await Backend.start({ ...SETTINGS, HUBBUB_AUTH_DIRECTORY: 'all' });
   admin = { id: backend.admin.id, client: backend.client(backend.admin.access) };
   outsider = await backend.connectedUser();
 });
@@ -209,8 +215,29 @@ test('an identity is replaced only on request, and only the signer sees its sign
     [true, false],
     [false, true],
   ]);
-  await call(ben, 'PUT', 'keys/identity', { ...identity('second'), replace: true });
+  await call(await trusted(ben), 'PUT', 'keys/identity', { ...identity('second'), replace: true });
   expect((await keysOf(ann, ben)).master).toBe(signed('second'));
+});
+
+test('replacing or deleting a backup or identity needs the proof that deleting the account needs', async () => {
+  const backup = { auth_data: '{}', secrets: 'sealed' };
+  const destroy = (by: AppUser, proof?: object) => [
+    () => call(by, 'PUT', 'keys/backup', { ...backup, proof }),
+    () => call(by, 'PUT', 'keys/identity', { ...identity('second'), replace: true, proof }),
+    () => call(by, 'DELETE', 'keys/backup', proof),
+  ];
+  for (const [by, proof, code] of [
+    [ben, undefined, 'forbidden'],
+    [admin, undefined, 'reauthentication_required'],
+    [admin, { password: 'not the password' }, 'wrong_password'],
+  ] as const) {
+    if (!proof) await call(by, 'PUT', 'keys/identity', identity('first')).then(() => call(by, 'PUT', 'keys/backup', backup));
+    const before = await call(by, 'GET', 'keys/backup');
+    for (const request of destroy(by, proof)) await refused(request(), code);
+    expect([await call(by, 'GET', 'keys/backup'), (await keysOf(by, by)).master]).toEqual([before, signed('first')]);
+  }
+  for (const request of destroy(admin, { password: backend.admin.password })) await request();
+  expect([await call(admin, 'GET', 'keys/backup'), (await keysOf(admin, admin)).master]).toEqual([{}, signed('second')]);
 });
 
 test('one sender cannot fill an inbox', { tags: 'extended' }, async () => {
@@ -229,7 +256,7 @@ test('erasure removes keys, inboxes, backups, revealed text, and ciphertext with
   await act(ann, { edit_encrypted: { target: seq, encrypted: await ciphertext(word) } });
   await call(ben, 'POST', 'reports', { room, seq, category: 'spam', revealed: word });
   for (const id of ['replaced', 'current']) {
-    const { version } = await call<KeyBackup>(ann, 'PUT', 'keys/backup', { auth_data: word, secrets: word });
+    const { version } = await call<KeyBackup>(await trusted(ann), 'PUT', 'keys/backup', { auth_data: word, secrets: word });
     for (const n of [1, 2]) await call(ann, 'POST', `keys/backup/${version}/entries`, { id: id + n, data });
     await refused(call(ben, 'GET', `keys/backup/${version}/entries`), 'not_found');
     await send(ben, to, data);

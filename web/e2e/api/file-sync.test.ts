@@ -1,12 +1,12 @@
 // `hubbub files sync` on what real directories hold.
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, utimesSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually } from '../src/browser';
-import { FolderClient, runSync, SyncedDirectory } from '../src/folder';
+import { FolderClient, runSync, stateHome, SyncedDirectory } from '../src/folder';
 import { HubbubNode } from '../src/node';
 
 let node: HubbubNode, api: Api, ann: Person, ben: Person, a: SyncedDirectory, b: SyncedDirectory;
@@ -131,7 +131,13 @@ test('a newcomer signs in once, with a password or a token', async () => {
   await expect(sync(a.root, ['--user', ann.name], 'wrong\n')).rejects.toThrow('incorrect');
   await sync(a.write({ file: 'x' }).root, ['--user', ann.name], `${ann.password}\r\n`);
   expect(await sync(a.root)).toBe('files in sync: 1\n');
-  expect(statSync(a.path('.hubbub/login.json')).mode & 0o077).toBe(0);
+  const saved = join(stateHome(), 'hubbub/sync', readdirSync(join(stateHome(), 'hubbub/sync'))[0]!);
+  expect(statSync(saved).mode & 0o077).toBe(0);
+  // Release 0.6.0 kept the sign-in in the directory.
+  renameSync(saved, a.path('.hubbub/login.json'));
+  expect(await sync(a.root)).toBe('files in sync: 1\n');
+  cpSync(a.root, `${a.root}-copy`, { recursive: true });
+  await expect(sync(`${a.root}-copy`)).rejects.toThrow('not signed in');
   await expect(a.sync()).rejects.toThrow('synced with another room');
 
   await expect(api.ask('POST', '/v1/me/device-tokens', null, {})).rejects.toThrow('unauthenticated');
@@ -163,14 +169,26 @@ test('watchers converge across a server crash, and stop when the directory disap
 
 test('temporary files and the patterns of the ignore file are skipped', async () => {
   const temporary = ['plan.md~', '#plan.md#', '~WRL0001.tmp', 'a.crdownload', 'a.part', '.Trash-1000/files/a', '.env', 'x/Icon\r'];
-  const listed = ['top', 'x/build/a', 'x/a.log', 'docs/b.bak', 'docs/x/y/a.bak', 'cafe\u0301', 'v1'];
+  const listed = ['top', 'x/build/a', 'x/a.log', 'docs/b.bak', 'docs/x/y/a.bak', 'cafe\u0301', 'v1', '{{x}}/a', '#note'];
   const synced = ['.env.example', 'build', 'docs/c.bak', 'keep.log', 'plan.md', 'v12', 'wheel.part', 'x/top'];
   a.write(Object.fromEntries([...temporary, ...listed, ...synced].map((name) => [name, name])));
-  a.write({ '.hubbubignore': '\ufeff/top\r\n# [comment\r\n\r\nbuild/\r*.log \n!keep.log\ndocs/**/[!c-z].bak\ncaf\u00e9\nv?\n!wheel.part' });
+  a.write({
+    '.hubbubignore':
+      '\ufeff/top\r\n# [comment\r\n\r\nbuild/\r*.log \n!keep.log\ndocs/**/[!c-z].bak\ncaf\u00e9\nv?\n{{x}}/\n\\#note\n!wheel.part',
+  });
   await a.sync();
   expect(Object.keys(await a.remote.contents()).sort()).toEqual(synced);
   await expect(a.write({ '.hubbubignore': 'fine\n[oops' }).sync()).rejects.toThrow(/\.hubbubignore: line 2/);
-  await expect(a.write({ '.hubbubignore': Buffer.from('\ufefftop', 'utf16le') }).sync()).rejects.toThrow(/cannot read.*UTF-8/);
+  await expect(a.write({ '.hubbubignore': Buffer.from('caf\u00e9', 'latin1') }).sync()).rejects.toThrow(/cannot read.*UTF-8/);
+});
+
+test('a wildcard of the ignore file matches a letter that is not ASCII', async () => {
+  const listed = ['résumé.pdf', 'cafés', 'cafée', 'caféé', '報告一.txt', 'vü', 'vé'];
+  const synced = ['café', '報告一二.txt', 'v1'];
+  a.write(Object.fromEntries([...listed, ...synced].map((name) => [name, name])));
+  await a.write({ '.hubbubignore': 'r?sum?.pdf\ncafé?\n報告?.txt\nv[!0-9]' }).sync();
+  expect(Object.keys(await a.remote.contents()).sort()).toEqual(synced.sort());
+  await expect(a.write({ '.hubbubignore': 'caf[éè]' }).sync()).rejects.toThrow(/line 1 .*not ASCII/);
 });
 
 test('ignoring synced files deletes nothing on either side, and neither does including them again', async () => {

@@ -51,18 +51,25 @@ test('unread files and fields are counted with an example that has no token', as
   ]);
 });
 
-test.each([
-  ['café', Buffer.from('café'.normalize('NFD'))],
-  ['発表', Buffer.from('94ad955c', 'hex')],
-])('the folder of %s is found in another encoding', async (name, bytes) => {
+/** An export in which the folder of the channel `name` is named `bytes`. */
+function withFolder(name: string, bytes: Buffer): Blob {
   const standIn = 'Q'.repeat(bytes.length);
   const file = zip({
     'channels.json': [{ id: 'C1', name }],
     [`${standIn}/2024-03-01.json`]: [{ ts: slackTime(0), user: 'U1', text: 'hi' }],
   });
   for (const at of [file.indexOf(standIn), file.lastIndexOf(standIn)]) bytes.copy(file, at);
-  await importer.run(new Blob([file]));
+  return new Blob([file]);
+}
+
+test('a folder with decomposed accents is found', async () => {
+  await importer.run(withFolder('café', Buffer.from('café'.normalize('NFD'))));
   expect(importer.texts).toEqual(['hi']);
+});
+
+test('a folder in a legacy code page is reported', async () => {
+  const { skipped } = await importer.run(withFolder('発表', Buffer.from('94ad955c', 'hex')));
+  expect(skipped).toEqual({ 'day in a folder whose name is not UTF-8': 1 });
 });
 
 test('each team of an Enterprise Grid export is a workspace', async () => {

@@ -1,11 +1,9 @@
 // Imports of each format, reruns of changed files, and archives that travel to another node.
 
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { createServer, request } from 'node:http';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { json } from 'node:stream/consumers';
 import { messageOf, type Event, type ImportReport, type RoomState } from '@hubbub/sdk';
 import { strFromU8, unzipSync } from 'fflate';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -50,6 +48,34 @@ test('corrected, overlapping and re-encoded files add each message once, and del
   expect(texts(room)).toEqual(['a', '+1', '+1', 'c']);
 });
 
+test('a channel is private unless its export or the caller says that it is public', async () => {
+  const isPublic = async (name: string) => {
+    await expect.poll(() => roomNamed(name)).toBeDefined();
+    return (await roomNamed(name)).settings.public ?? false;
+  };
+  const discord = (name: string) => {
+    const message = { id: '1', type: 'Default', timestamp: '2024-03-01T12:00:00Z', author: { id: '8', name: 'mod' }, content: 'a' };
+    return JSON.stringify({
+      guild: { id: '9', name: 'Visibility' },
+      channel: { id: name, type: 'GuildTextChat', name },
+      messages: [message],
+    });
+  };
+  run(lines('a'), '--room', 'closed lines');
+  run(discord('closed discord'));
+  run(discord('open discord'), '--public');
+  await (await send(ann, '/v1/admin/imports?room=open+lines&public=true', lines('a'))).text();
+  const names = ['closed lines', 'closed discord', 'open lines', 'open discord'];
+  expect(await Promise.all(names.map(isPublic))).toEqual([false, false, true, true]);
+});
+
+test('a rerun with --public warns that a private channel stays private', () => {
+  const warningsOf = (room: string, ...flags: string[]) => Object.keys(run(lines('a'), '--room', room, ...flags).warnings);
+  expect([warningsOf('kept private'), warningsOf('kept private')]).toEqual([[], []]);
+  expect(warningsOf('kept private', '--public')).toEqual([expect.stringContaining('stays private')]);
+  expect([warningsOf('kept public', '--public'), warningsOf('kept public', '--public')]).toEqual([[], []]);
+});
+
 test('JSON Lines start out read', async () => {
   run(lines('a', 'b'), '--room', 'read');
   await expect.poll(() => roomNamed('read')).toMatchObject({ ordinal: 2, read_ordinal: 2 });
@@ -59,36 +85,6 @@ test('both encodings of an accent are the same author and message', () => {
   const file = jsonLines([line('café', 'Zoë')]);
   run(file, '--room', 'accents');
   expect(run(file.normalize('NFD'), '--room', 'accents')).toMatchObject({ messages: 0, existing: 1 });
-});
-
-test('a room from the released importer gains only the new lines', async () => {
-  const old = ['gone', 'hi <@lee>', '+1', '+1', 'also gone', 'z'];
-  const name = createHash('sha256')
-    .update(`old\0talk\0${lines(...old)}`)
-    .digest('hex');
-  const batch = {
-    import: name,
-    workspace: 'old',
-    room: 'talk',
-    lines: old.map((text, index) => ({ number: index + 1, at: 1709287200000, user: 'kim', text })),
-  };
-  const order = request({
-    socketPath: join(node.dataDir, 'admin/socket'),
-    path: '/order',
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-  });
-  const [response] = await once(order.end(JSON.stringify({ import: batch })), 'response');
-  expect(JSON.stringify(await json(response))).toContain('"lines":6');
-  const again = (...all: string[]) => run(lines(...all), '--workspace', 'old', '--room', 'talk');
-  const { room } = again(...old);
-  for (const { seq } of posts(room).filter((event) => messageOf(event)!.text.endsWith('gone')))
-    await api.ask('DELETE', `/v1/rooms/${room}/messages/${seq}`, ann);
-  expect(again(...old, 'grown')).toMatchObject({ messages: 1, existing: 6 });
-  expect(again(...old.slice(0, 3))).toMatchObject({ messages: 0, existing: 3 });
-  expect(again('unrelated')).toMatchObject({ messages: 1, existing: 0 });
-  expect(again(...old.slice(2), '+1')).toMatchObject({ messages: 1, existing: 4 });
-  expect(texts(room).slice(1)).toEqual(['+1', '+1', 'z', 'grown', 'unrelated', '+1']);
 });
 
 test('two imports at once and a crash leave each message once and in order', async () => {
@@ -243,6 +239,18 @@ test('Mattermost posts are sorted by time, and a long one is split', () => {
   const report = run(zip({ 'import.jsonl': bulk, 'data/x/a.txt': 'a' }));
   expect(report).toMatchObject({ format: 'Mattermost', rooms: 2, files: 1, reactions: 1 });
   expect(texts(report.room)).toEqual(['first', 'é'.repeat(8192), 'é'.repeat(808), 'reply']);
+});
+
+test("a second Mattermost server's user of the same name does not share the first one's account", () => {
+  const exportWith = (email: string, create_at: number) =>
+    jsonLines([
+      { type: 'version', version: 1 },
+      { type: 'user', user: { username: 'namesake', email } },
+      { type: 'direct_post', direct_post: { channel_members: ['namesake', 'jo'], user: 'namesake', create_at, message: 'hello' } },
+    ]);
+  run(exportWith('one@example.org', 1709287200000));
+  expect(() => run(exportWith('other@example.org', 1709287300000))).toThrow('--map namesake=namesake');
+  expect(run(exportWith('other@example.org', 1709287300000), '--map', 'namesake=namesake')).toMatchObject({ messages: 1 });
 });
 
 test('unknown, escaping, inflated and truncated files are refused', () => {

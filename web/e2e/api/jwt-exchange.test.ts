@@ -58,11 +58,6 @@ test('with an issuer, the first sign-up is no administrator until the operator p
   expect((await me(first.access)).admin).toBe(true);
 });
 
-test('an issuer may keep the byte order mark of a shared secret file', async () => {
-  expect((await exchange(sign({}, `\ufeff${SECRET}`))).http).toBe(200);
-  expect((await exchange(sign({}, '\ufeff'))).http).toBe(401);
-});
-
 test('any subject names one stable user', async () => {
   const subjects = [randomUUID(), 'ann@example.org', 'Ann@example.org', 'auth0|123', '用户', 'x', 42, 'y'.repeat(512)];
   const users = await Promise.all(subjects.map((sub) => profile({ sub })));

@@ -91,10 +91,9 @@ test('remote workers use every feature of a closed server, and nothing remains',
   await expect.poll(() => contents(node, key), EVENTUALLY).toEqual([]);
 });
 
-test('a run that could leave an administrator or its data behind is refused', async () => {
+test('a run that could leave its data behind is refused', async () => {
   const node = await start();
   const run = ['run', scenario(node, ['post']), '--node', node.url];
-  expect((await bench(node, run)).output).toContain('has no administrator yet');
   const key = keyFile(node, 'users,tokens,rooms,messages');
   expect((await bench(node, [...run, '--api-key-file', key])).output).toContain('the API key does not work');
   expect(await contents(node, key)).toEqual([]);

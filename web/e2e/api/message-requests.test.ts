@@ -33,13 +33,25 @@ const requestsOf = async (user: Actor) =>
 const pending = async (user: Actor) => (await requestsOf(user)).filter(({ declined }) => !declined).map(({ room }) => room);
 
 test('requests are off by default, and only an administrator changes that', async () => {
-  expect(await admin.ask('GET /admin/settings')).toEqual({ message_requests: false, require_recent_sign_in: false });
+  expect(await admin.ask('GET /admin/settings')).toMatchObject({ message_requests: false, require_recent_sign_in: false });
   const me = await newUser();
   await stranger.direct(me);
   expect(await requestsOf(me)).toEqual([]);
   expect([await me.status('GET /admin/settings'), await me.status('PATCH /admin/settings', { message_requests: true })]).toEqual([
     403, 403,
   ]);
+});
+
+test("a block hides the direct room's online count without message requests", async () => {
+  const [me, stalker] = await Actor.several(node.url, 'Me', 'Stalker');
+  const [room, group] = [await me.direct(stalker), await me.create('group', [stalker])];
+  await me.ask(`PUT /me/blocks/${stalker.id}`);
+  const socket = await Socket.open(stalker);
+  await Socket.open(me);
+  await eventually(() => socket.counts(group).at(-1)).toBe(2);
+  expect(Math.max(...socket.counts(room))).toBe(0);
+  await me.ask(`DELETE /me/blocks/${stalker.id}`);
+  await eventually(() => socket.counts(room).at(-1)).toBe(2);
 });
 
 describe('with requests on', () => {

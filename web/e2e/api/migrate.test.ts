@@ -136,7 +136,7 @@ test('an ordered batch stops only the room of a refused message, whatever refuse
     // More messages than the server submits at once.
     const messages = [...range(1, 270).map((n) => old(room, ann.id, `m${n}`, others)), old(other, ann.id, 'elsewhere', others)];
     const faulty = messages.map((message, index) => (index === 1 ? old(room, ann.id, 'm2', fault) : message));
-    const { results } = await server.postBatch(faulty, { ordered: true });
+    const { results } = await server.postBatch(faulty, others ? { ordered: true } : {});
     expect(results.map(({ seq, error }) => seq ?? error?.code)).toEqual([2, code, ...range(3, 270).map(() => 'out_of_order'), 2]);
     expect(results[269]!.error!.detail).toContain('`messages[1]`');
     expect(await outcomes(server, messages, true)).toEqual([...range(2, 271), 2]);

@@ -9,7 +9,7 @@ import { HubbubNode } from '../src/node';
 import { notificationsOf, until } from '../src/notified';
 import { beforeAllWith } from '../src/tools';
 import { Actor } from './support/actor';
-import { appUser, createKey } from './support/tenant';
+import { appRoom, appUser, createKey } from './support/tenant';
 
 const service = new MobilePush();
 let node: HubbubNode;
@@ -148,7 +148,6 @@ test('the configuration check tells valid credentials from wrong ones', async ()
   expect((await checkServices({ ...env, HUBBUB_PUSH_APNS_TEAM_ID: 'OTHER' })).apns).toContain('InvalidProviderToken');
 });
 
-// Last, because an API key changes the default of `auth.signup`.
 test('a subscription outlasts a change of API key, and ends when any login of its device signs out', async () => {
   const oldKey = createKey(node, 'old');
   const newKey = createKey(node, 'new');
@@ -165,4 +164,34 @@ test('a subscription outlasts a change of API key, and ends when any login of it
   expect(await subscriptions()).toBe(1);
   await (await phone(newKey, true)).ask('POST /auth/logout', {});
   expect(await subscriptions()).toBe(0);
+});
+
+test("a revoked API key's subscription gets no names or text until it is renewed", async () => {
+  const admin = await Actor.signUp(node.url, 'Operator');
+  node.command(['user', 'promote', admin.name]);
+  const leaked = await admin.apiKey('users', 'tokens');
+  const newKey = createKey(node, 'replacement');
+  const [sender, reader] = [await appUser(newKey, 'sender', { display: 'Sam' }), await appUser(newKey, 'reader')];
+  const room = await appRoom(newKey, 'previews', [sender, reader]);
+  const [device, token] = [randomUUID(), randomUUID()];
+  const phone: Phone = { payloads: [], attempts: [], refusals: [] };
+  service.phones.set(token, phone);
+  const signIn = async (key: Actor) =>
+    new Actor(node.url, await key.ask<{ access: string }>(`POST /server/users/${reader.id}/tokens`, { device }));
+  const subscribe = (by: Actor) => by.ask('POST /push/subscriptions', { provider: 'fcm', token });
+  const pushOf = async (text: string) => {
+    const seq = String(await sender.post(room, `<@${reader.id}> ${text}`));
+    await until(() => expect(phone.payloads.at(-1)).toMatchObject({ data: { type: 'message', seq } }));
+    return phone.payloads.at(-1);
+  };
+
+  const stolen = await signIn(leaked);
+  // The new key takes the login over, which must not vouch for the earlier token.
+  const honest = await signIn(newKey);
+  await subscribe(stolen);
+  expect(await pushOf('before')).toHaveProperty('notification.body', expect.stringContaining('before'));
+  await admin.ask(`DELETE /admin/api-keys/${leaked.id}`);
+  expect(await pushOf('secret')).toHaveProperty('notification', { body: 'New message' });
+  await subscribe(honest);
+  expect(await pushOf('after')).toHaveProperty('notification.body', expect.stringContaining('after'));
 });

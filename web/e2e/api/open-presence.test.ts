@@ -67,5 +67,16 @@ test('it covers users who are denied the directory, but a tenant’s users still
   const allowed = [await watch(friend, player), await watch(agent, customer)];
   await eventually(() => allowed.flatMap((probe) => probe()), SETTLE_MS).toEqual(['online', 'online', 'online', 'online']);
   const refused = [await watch(customer, player), await watch(player, customer), await watch(neighbour, customer)];
-  expect([...refused.flatMap((probe) => probe()), ...(await query(outsider, customer))]).toEqual(Array(8).fill('offline'));
+  expect(refused.flatMap((probe) => probe())).toEqual(Array(6).fill('offline'));
+  // An outsider does not get the customer's profile, which carries the status.
+  expect(await query(outsider, customer)).toEqual([undefined, undefined]);
+});
+
+test('a user can block a watcher whose profile they cannot see', async () => {
+  const [player, watcher] = [await appUser(key, 'watched', PLAYER), await appUser(key, 'watcher', PLAYER)];
+  await Socket.open(player);
+  const watched = await watch(watcher, player);
+  await eventually(watched, SETTLE_MS).toEqual(['online', 'online']);
+  await player.ask(`PUT /me/blocks/${watcher.id}`);
+  await eventually(watched, SETTLE_MS).toEqual(['offline', 'offline']);
 });

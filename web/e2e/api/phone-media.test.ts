@@ -82,6 +82,27 @@ test.each([
   expect((await withoutTools.read(await withoutTools.put(name, original))).equals(original)).toBe(true);
 });
 
+test.each(['webm', 'mkv', 'ogv', 'mp3', 'flac', 'ogg', 'oga', 'opus'])(
+  'a video that was converted to %s loses its location',
+  async (extension) => {
+    const picture = ['webm', 'mkv', 'ogv'].includes(extension) ? '-f lavfi -i testsrc2=size=128x64:rate=5' : '';
+    // The long comment makes Ogg's tags span two pages. ffmpeg cannot write one for Theora.
+    const tags = `-metadata comment=${'a'.repeat(extension === 'ogv' ? 1 : 70_000)} -metadata location=${LOCATION} -metadata title=Weekend`;
+    const original = generate(extension, `sine ${picture} -t 1 ${tags}`.replace('  ', ' '));
+    const shared = await withoutTools.download((await withoutTools.upload(withoutTools.room, extension, original)).url);
+    expect([original.includes(LOCATION), shared.includes(LOCATION), shared.includes('Weekend')]).toEqual([true, false, true]);
+    expect(decode(shared, '-xerror -f md5')).toEqual(decode(original, '-f md5'));
+  },
+);
+
+test('Matroska subtitles lose their coordinates', async () => {
+  const subtitles = bare.file('flight.srt', '1\n00:00:00,000 --> 00:00:01,000\n[latitude: 47.512345] [longitude: 8.512345]\n');
+  const original = generate('mkv', `testsrc2=size=128x64:rate=5:duration=1 -i ${subtitles} -c:s copy`);
+  const shared = await withoutTools.download((await withoutTools.upload(withoutTools.room, 'flight', original)).url);
+  expect([original.includes('47.512345'), shared.includes('47.512345')]).toEqual([true, false]);
+  expect(decode(shared, '-f md5')).toEqual(decode(original, '-f md5'));
+});
+
 test('a resumed upload loses a location that spans two parts, in storage too', async () => {
   const original = generate('mov', `testsrc2=size=1280x720 -frames:v 3 -c:v rawvideo -pix_fmt uyvy422 -metadata location=${LOCATION}`);
   const [id, cut] = [await withoutTools.create(withoutTools.room, original.length), original.indexOf(LOCATION) + 8];

@@ -1,6 +1,5 @@
 // Released data whose effect shows only with another service: a mail server, a push provider, libvips or a proxy.
 
-import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { messageOf, type Page } from '@hubbub/sdk';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -76,13 +75,12 @@ describe.each(RELEASES.filter((release) => existsSync(fixturePath(release, 'jobs
     await until(async () => expect(await ben.files.info(photo!.id)).toMatchObject(converted));
   });
 
-  test('an installation that an issuer set up still refuses sign-up through a proxy', async () => {
+  test('an installation that an issuer set up needs an invitation, and no set-up', async () => {
     const [node] = await start('jobs');
-    const body = JSON.stringify({ name: 'newcomer', display: 'Newcomer', password: PASSWORD, device: randomUUID() });
-    const signUp = (headers: Record<string, string>): Promise<Response> =>
-      fetch(`${node.url}/v1/auth/signup`, { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } });
-    expect((await signUp({ 'x-forwarded-for': '192.0.2.1' })).status).toBe(403);
-    expect((await signUp({})).ok).toBe(true);
+    await node.kill();
+    node.env.HUBBUB_AUTH_SIGNUP = 'auto';
+    await node.run();
+    expect(await (await fetch(`${node.url}/v1/server`)).json()).toMatchObject({ signup: 'invite', setup_required: false });
   });
 });
 

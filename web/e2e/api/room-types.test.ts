@@ -8,6 +8,7 @@ import { HubbubNode } from '../src/node';
 import { until } from '../src/notified';
 import { unzip } from '../src/unzip';
 import type { Actor } from './support/actor';
+import { Socket } from './support/socket';
 import { appRoom, appUser, createKey, createTenant, outcome, RequestSocket, send, TENANT_SCOPES } from './support/tenant';
 
 const DENIED: RoomRight[] = ['delete', 'upload', 'edit_documents', 'call', 'leave'];
@@ -91,4 +92,35 @@ test("a tenant neither sees nor changes another's types, and bad input is explai
   ] as const) {
     expect(await send(key, route, body)).toEqual({ status: 400, text: expect.stringContaining(detail) });
   }
+});
+
+test('signals and typing notices need the right to post, but slow mode does not apply', async () => {
+  const [member, moderator, listener] = await Promise.all([appUser(root, 'reader'), appUser(root, 'editor'), appUser(root, 'listener')]);
+  await serverOf(root).putRoomType('news', { member: { allow: [] }, guest: {} });
+  const workspace = await appRoom(root, 'newsroom', [member, moderator, listener], { kind: 'workspace', settings: { name: 'Newsroom' } });
+  const create = async (name: string, fields: object = {}): Promise<string> => {
+    const room = await appRoom(root, name, [member, listener], { kind: 'channel', settings: { name, workspace }, ...fields });
+    await serverOf(root).changeMembers(room, { add: [{ user: moderator.id, role: 'owner' }] });
+    return room;
+  };
+  const typed = await create('typed', { room_type: 'news' });
+  const [announcements, archived, slow] = [await create('announcements'), await create('archived'), await create('slow')];
+  await moderator.ask(`PUT /rooms/${announcements}/posting`, { announcement_only: true, slow_mode_seconds: 0 });
+  await moderator.ask(`PUT /rooms/${slow}/posting`, { announcement_only: false, slow_mode_seconds: 3_600 });
+  await moderator.ask(`PATCH /rooms/${archived}`, { name: 'archived', workspace, archived: true });
+  await member.post(slow);
+
+  const [fromMember, fromModerator, received] = await Promise.all([Socket.open(member), Socket.open(moderator), Socket.open(listener)]);
+  const notify = (socket: Socket, room: string): void => {
+    socket.send({ typing: { room, on: true } });
+    socket.send({ signal: { room, kind: 'pulse', data: room } });
+  };
+  for (const room of [typed, announcements, archived, workspace, slow]) notify(fromMember, room);
+  await until(() => expect(fromMember.all('error').map(({ code }) => code)).toEqual(Array(4).fill('forbidden')));
+  for (const room of [typed, announcements]) notify(fromModerator, room);
+  await until(() => expect(received.signals('pulse').sort()).toEqual([typed, announcements, slow].sort()));
+  const typists = () => new Set(received.all('typing').flatMap(({ room, users }) => users.map((user) => `${room} ${user}`)));
+  await until(() =>
+    expect(typists()).toEqual(new Set([`${typed} ${moderator.id}`, `${announcements} ${moderator.id}`, `${slow} ${member.id}`])),
+  );
 });

@@ -26,10 +26,10 @@ function selfSigned(host: string): Pair {
   return { key: readFileSync(join(directory, 'key'), 'utf8'), cert: readFileSync(join(directory, 'cert'), 'utf8') };
 }
 
-/** Each certificate is saved as Windows PowerShell would. */
+/** The bundle is saved as Windows PowerShell would. */
 function caFile(...pairs: Pair[]): string {
   const path = join(directory, 'ca.pem');
-  writeFileSync(path, pairs.map(({ cert }) => `\ufeff${cert.replaceAll('\n', '\r\n')}`).join(''), 'utf16le');
+  writeFileSync(path, `\ufeff${pairs.map(({ cert }) => cert.replaceAll('\n', '\r\n')).join('')}`, 'utf16le');
   return path;
 }
 

@@ -140,7 +140,9 @@ test('an upsert changes only the fields that it names', async () => {
   await server.upsertUser({ external_id: 'auth0|123', display: 'Zoë K.' });
   expect(await server.user(created.id)).toEqual({ ...created, created: false, display: 'Zoë K.' });
   await expect(server.setUserCustom(created.id, { text: 'x'.repeat(5000) })).rejects.toThrow('4096 bytes');
-  expect(await new CustomDataApi((await backend.user()).client.auth.ask).user(created.id)).toEqual(custom);
+  const reader = await backend.user();
+  await backend.room(created, reader);
+  expect(await new CustomDataApi(reader.client.auth.ask).user(created.id)).toEqual(custom);
 });
 
 test('disconnect closes sockets, and a disabled user can neither sign in nor post', async () => {

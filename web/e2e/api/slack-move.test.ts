@@ -99,7 +99,7 @@ test('the whole move: import, invitations through a throttling relay, single sig
   const { room } = found[0]!.message;
   const hook = await server.bots.createIncomingWebhook((await server.bots.create({ name: 'zabbix' })).id, room);
   const headers = { 'content-type': 'application/json' };
-  const alert = await fetch(node.url + hook.path, { method: 'POST', headers, body: '{"text": "Disk full\non db1"}' });
+  const alert = await fetch(node.url + hook.path, { method: 'POST', headers, body: JSON.stringify({ text: 'Disk full\non db1' }) });
   expect(alert.status).toBe(200);
   const { events } = await auth.ask<Page>(`/v1/rooms/${room}/messages`);
   expect(events.flatMap((event) => messageOf(event)?.text ?? [])).toEqual([OLD_MESSAGE, 'Disk full\non db1']);

@@ -28,6 +28,18 @@ async function relay(hasTls: boolean) {
   return { mailbox, check, verbs: () => mailbox.commands.map((command) => command.split(' ')[0]) };
 }
 
+test('a plain URL uses STARTTLS if it is offered, with any certificate', async () => {
+  for (const [hasTls, suffix, upgrades] of [
+    [true, '', true],
+    [true, '?tls=none', false],
+    [false, '', false],
+  ] as const) {
+    const { check, verbs } = await relay(hasTls);
+    expect(await check(suffix, { HUBBUB_OUTBOUND_CA_FILE: '' })).toBe('ok');
+    expect(verbs().includes('STARTTLS')).toBe(upgrades);
+  }
+});
+
 test('a password goes out without TLS only on request', async () => {
   const { check, verbs } = await relay(false);
   for (const suffix of ['', '?starttls=true']) await expect(check(suffix)).rejects.toThrow('would send the password unencrypted');

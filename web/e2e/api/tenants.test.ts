@@ -73,6 +73,7 @@ test('a limited key can add a shared member of its workspace to rooms, but canno
   const [ann, bob] = [await appUser(a.key, 'ann'), await appUser(b.key, 'bob')];
   expect([await direct(staff, ann), await direct(staff, bob)]).toEqual(['ok', 'ok']);
   await expect(staff.create('group', [ann, bob])).rejects.toThrow('not_a_contact');
+  await expect(staff.create('group', [ann, bob])).rejects.toThrow('this user is not in your workspace: they are not among your contacts');
   expect(outcome(await send(staff, `PUT /rooms/${room}/members/${bob.id}`, {}))).toBe('not_a_contact');
 });
 

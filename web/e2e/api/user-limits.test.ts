@@ -12,7 +12,10 @@ import { appRoom, appUser, appWorkspace, createKey, outcome, RequestSocket, send
 let node: HubbubNode, key: Actor;
 
 beforeAll(async () => {
-  node = await HubbubNode.create([], { HUBBUB_JWT_DENY: 'create_rooms,invite,search_directory,edit_profile,delete_account' });
+  node = await HubbubNode.create([], {
+    HUBBUB_AUTH_CONTACTS: 'all',
+    HUBBUB_JWT_DENY: 'create_rooms,invite,search_directory,edit_profile,delete_account',
+  });
   const issuer = (name: string, deny: string) => `[[jwt.issuers]]\nissuer = "${name}"\nsecret = "${'s'.repeat(32)}"\ndeny = [${deny}]\n`;
   appendFileSync(`${node.directory}/hubbub.toml`, issuer('staff', '') + issuer('partners', '"invite"'));
   await node.run();

@@ -82,7 +82,7 @@ async function useEverything(user: Actor, other: Actor): Promise<void> {
 
 beforeAll(async () => {
   tap = await StoreTap.start();
-  node = await HubbubNode.start([], { ...tap.env, ...ISSUER, ...LOOPBACK });
+  node = await HubbubNode.start([], { ...tap.env, ...ISSUER, ...LOOPBACK, HUBBUB_AUTH_CONTACTS: 'all' });
   admin = await Actor.signUp(node.url, 'Admin');
   await hubbub(['user', 'promote', admin.name, '--config', join(node.directory, 'hubbub.toml')], node.env);
 });

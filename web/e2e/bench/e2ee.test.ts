@@ -13,7 +13,7 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 }
 
 test('sending to 50 devices', { timeout: 300_000 }, async () => {
-  const backend = await Backend.start();
+  const backend = await Backend.start({ HUBBUB_AUTH_DIRECTORY: 'all' });
   const devices = new KeyDevices(backend.server, [backend.node.url]);
   onTestFinished(() => devices.close().finally(() => backend.stop()));
   // The recipients are offline, because they share this process with the sender.

@@ -43,7 +43,12 @@ test('notification targets', { timeout: 600_000 }, async () => {
     pushes += 1;
     response.writeHead(201).end();
   }).listen(0, '127.0.0.1');
-  const node = await HubbubNode.start([], { ...LOOPBACK, HUBBUB_JWT_ISSUER: 'bench', HUBBUB_JWT_SECRET: SECRET });
+  const node = await HubbubNode.start([], {
+    ...LOOPBACK,
+    HUBBUB_JWT_ISSUER: 'bench',
+    HUBBUB_JWT_SECRET: SECRET,
+    HUBBUB_AUTH_CONTACTS: 'all',
+  });
   onTestFinished(async () => {
     await node.stop();
     sink.close();

@@ -1,7 +1,6 @@
-// Runs the Dart package's own cases against a node, and the guide's program against a cluster that loses one.
+// Runs the Dart guide's program against a cluster that loses a node.
 
 import { spawn } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -10,16 +9,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
-import { hashSync } from 'bcryptjs';
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { WAIT_MS } from '../../deadlines';
-import { Backend } from '../src/backend';
-import { MobilePush } from '../src/mobile-push';
+import { expect, onTestFinished, test } from 'vitest';
 import { Cluster, type User } from './conformance/cluster';
 import { FaultProxy } from './conformance/proxy';
 import { texts } from './conformance/scene';
 import { REPOSITORY, run } from './packages/cache';
-import { createDartProject, DART, DART_PACKAGE, installDart } from './packages/dart';
+import { createDartProject, DART, DART_PACKAGE } from './packages/dart';
 
 interface Chat {
   user: User;
@@ -107,25 +102,4 @@ test("two users chat through a kill with the guide's program, installed from a p
     expect(lines.slice(1)).toEqual(stored.map((message) => `${message.user === user.id ? 'me' : 'them'}: ${message.text}`));
     expect(stored.filter((message) => message.user === user.id).map(({ text }) => text)).toEqual(texts(user.name, MESSAGES));
   }
-});
-
-describe('on one node', () => {
-  const hash = hashSync(captures(read('dart/test/fixture.dart'), /^const password = '(.+)'/gm)[0]!, 4);
-  let backend: Backend;
-  let compiled: string;
-
-  beforeAll(async () => {
-    compiled = await installDart();
-    const push = new MobilePush();
-    backend = await Backend.start({ ...(await push.start()), HUBBUB_LIMITS_MESSAGE_BYTES_MAX: '32768' });
-    return () => backend.stop().then(() => push.stop());
-  });
-
-  test.for(captures(read('dart/test/cases.dart'), /^ {2}'(.+)':/gm))('%s', async (name) => {
-    const users = ['ada', 'ben'].map((user) => `${user}-${randomUUID().slice(0, 8)}`);
-    for (const user of users) await backend.server.upsertUser({ external_id: user, name: user, password_hash: hash });
-    const args = [DART[1], 'run', join(compiled, 'cases.dill'), name, backend.node.url, ...users];
-    const env = { API_KEY: backend.apiKey, no_proxy: '127.0.0.1' };
-    await expect(run(DART[0], args, { timeout: 2 * WAIT_MS, env })).resolves.toBe('');
-  });
 });

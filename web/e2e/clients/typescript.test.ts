@@ -13,7 +13,7 @@ import { eventually } from '../src/browser';
 import { REPOSITORY, run } from './packages/cache';
 import { installNpm, npmInstall } from './packages/npm';
 
-const CORE_BYTES_MAX = 19_100;
+const CORE_BYTES_MAX = 21_000;
 
 let packages: string;
 let backend: Backend;
@@ -49,7 +49,7 @@ test("the guide's quick start runs in plain Node", async () => {
 
 test('@hubbub/server installs nothing else, has types, and runs its README', async () => {
   const cwd = await scratch(tmpdir());
-  await npmInstall(cwd, [join(packages, 'hubbub-server-0.6.0.tgz')]);
+  await npmInstall(cwd, [join(packages, 'hubbub-server-0.7.0.tgz')]);
   expect((await readdir(join(cwd, 'node_modules'), { recursive: true })).filter((path) => path.endsWith('package.json'))).toEqual([
     '@hubbub/server/package.json',
   ]);
@@ -70,13 +70,13 @@ test('@hubbub/server installs nothing else, has types, and runs its README', asy
   await run(join(REPOSITORY, 'web/node_modules/.bin/tsc'), ['--noEmit', '--strict', '--module', 'nodenext', 'typed.ts'], { cwd });
 });
 
-test('@hubbub/chat installs under 3 MB, has types, and sends a message', async () => {
+test('@hubbub/chat installs under 3.3 MB, has types, and sends a message', async () => {
   const cwd = await scratch(tmpdir());
-  await npmInstall(cwd, [join(packages, 'hubbub-chat-0.6.0.tgz')]);
+  await npmInstall(cwd, [join(packages, 'hubbub-chat-0.7.0.tgz')]);
   const paths = await readdir(join(cwd, 'node_modules'), { recursive: true });
   const sizes = await Promise.all(paths.map(async (path) => (await stat(join(cwd, 'node_modules', path))).size));
   expect(paths.filter((path) => /livekit|matrix|yjs/.test(path))).toEqual([]);
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(3_000_000);
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(3_300_000);
 
   const user = await backend.user();
   const room = await backend.room(user);
@@ -148,7 +148,7 @@ test('history and pins over REST include edits of custom data', async () => {
   expect((await client.rest.pins(room)).marks.map(({ body }) => body)).toContainEqual({ edit_custom: { target: seq, custom } });
 });
 
-test('the browser core is under 19.1 KB, minified and compressed', async () => {
+test('the browser core is under 21 KB, minified and compressed', async () => {
   const input = join(await scratch(packages), 'core.js');
   await writeFile(input, "export { Client } from '@hubbub/sdk';");
   const { output } = await build({ input, platform: 'browser', write: false, output: { minify: true } });

@@ -11,15 +11,16 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, PASSWORD, setUp, signUp, takeLink } from '../src/controls';
 import { program } from '../src/program';
+import { setupCodeIn } from '../src/setup-link';
 
 const cwd = mkdtempSync(join(tmpdir(), 'hubbub-installed-'));
 let server: ChildProcess, exited: Promise<unknown>, browser: Browser, url: string;
+let log = '';
 
 beforeAll(async () => {
   server = spawn(program(), ['serve'], { cwd, env: { HUBBUB_LISTEN_HTTP: '127.0.0.1:0', HUBBUB_LISTEN_ADMIN: '127.0.0.1:0' } });
   exited = once(server, 'exit');
   url = await new Promise((resolve, reject) => {
-    let log = '';
     server.on('exit', () => reject(new Error(log)));
     server.stderr!.on('data', (chunk) => {
       const printed = /"(http:\/\/[\d.:]+)"/.exec((log += chunk));
@@ -47,7 +48,7 @@ test('the client is served compressed and cacheable', async () => {
 
 test('two browsers sign up and chat', async () => {
   const [ann, ben] = [await Tab.open(browser, url), await Tab.open(browser, url)];
-  await setUp(ann);
+  await setUp(ann, 'invite', setupCodeIn(log));
   await button(ann, 'Invite people').click();
   await button(ann, 'Create link').click();
   await ben.page.goto(await takeLink(ann));

@@ -135,13 +135,48 @@ test('migrate explains that tablets need a rack for each replica', async () => {
   await expect(migrated).rejects.toThrow('give each replica a rack of its own');
 });
 
-test('verify reports a Paxos variant without linearizable reads on Cassandra', async () => {
-  expect(await hubbub(['schema', 'verify'], { ...env, HUBBUB_CQL_CONTACT_POINTS: db.address })).not.toContain('paxos_variant');
+/** Makes the proxy look like a Cassandra with one setting changed. Without a value, the role may not read the settings. */
+function imitateCassandra(name: string, value?: string): void {
+  const settings: Record<string, string | undefined> = { commitlog_sync: 'batch', paxos_variant: 'v2', [name]: value };
   proxy.intercept = ({ text }) => {
     if (text.startsWith('SELECT supported_features')) return error(CODE.invalid, 'Undefined column name');
-    return text.includes('paxos_variant') ? scalar(TYPE.text, Buffer.from('v2_without_linearizable_reads')) : undefined;
+    const asked = /FROM system\.config WHERE name = '(commitlog_sync|paxos_variant)'/.exec(text)?.[1];
+    if (!asked) return undefined;
+    return settings[asked] ? scalar(TYPE.text, Buffer.from(settings[asked])) : error(CODE.unauthorized, 'no SELECT permission');
   };
-  expect(await hubbub(['schema', 'verify'], env)).toContain('set paxos_variant to v2');
+}
+
+test.each([
+  ['commitlog_sync', 'periodic', 'set commitlog_sync to batch'],
+  ['commitlog_sync', undefined, 'grant SELECT on system_views.settings'],
+  ['paxos_variant', 'v2_without_linearizable_reads', 'set paxos_variant to v2'],
+])('a Cassandra whose %s is %s is refused, unless the risk is accepted', async (name, value, advice) => {
+  imitateCassandra(name, value);
+  const another = {
+    ...env,
+    HUBBUB_NODE_DATA_DIR: join(node.directory, 'another'),
+    HUBBUB_LISTEN_HTTP: '127.0.0.1:0',
+    HUBBUB_LISTEN_ADMIN: '127.0.0.1:0',
+  };
+  for (const command of [['serve'], ['schema', 'migrate'], ['schema', 'verify']]) {
+    await expect(hubbub(command, another)).rejects.toThrow(advice);
+  }
+  expect(await hubbub(['schema', 'status'], another)).toContain('done');
+  expect(await hubbub(['schema', 'migrate'], { ...another, HUBBUB_CQL_ACCEPT_DATA_LOSS: 'true' })).toContain('up to date');
+});
+
+test('a node keeps serving, and reports it, while a database node runs with an unsafe commit log', async () => {
+  let posts = 0;
+  const healthAfterPost = async (): Promise<string> => {
+    expect(await postOnce(`while unsafe ${posts++}`)).toHaveProperty('seq');
+    return admin('/readyz');
+  };
+  imitateCassandra('commitlog_sync', 'periodic');
+  proxy.generation++;
+  await expect.poll(healthAfterPost, { timeout: 60_000, interval: 1000 }).toContain('set commitlog_sync to batch');
+  proxy.intercept = undefined;
+  proxy.generation++;
+  await expect.poll(healthAfterPost, { timeout: 60_000, interval: 1000 }).not.toContain('commitlog_sync');
 });
 
 test('a certificate may name the contact point instead of its address', async () => {

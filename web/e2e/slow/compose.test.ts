@@ -14,7 +14,7 @@ const NODES = ['node', 'node-on-cassandra', 'schema', 'node-on-scylla', 'schema-
 function runCompose(args: string[], dotenv: string[], shell: Record<string, string>): string {
   const cwd = mkdtempSync(join(tmpdir(), 'hubbub-compose-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  for (const name of ['compose.yaml', 'variables.env', 'signup-variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
+  for (const name of ['compose.yaml', 'variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
   if (dotenv.length > 0) writeFileSync(join(cwd, '.env'), dotenv.join('\n'));
   const [compose, env] = [condaProgram('docker-compose=5.5', 'docker-compose'), { PATH: process.env.PATH, HOME: cwd, ...shell }];
   return execFileSync(compose, args, { cwd, env, encoding: 'utf8' });
@@ -55,13 +55,6 @@ test('services.env gives every node the bucket and OpenSearch', () => {
       expect(config).toContain(`\n${line}`);
     }
   }
-});
-
-test.each([
-  ['', 'open'],
-  ['invite', 'invite'],
-])('the sign-up policy "%s" means %s', (given, expected) => {
-  for (const env of environments([`HUBBUB_AUTH_SIGNUP=${given}`], {})) expect(env.HUBBUB_AUTH_SIGNUP).toBe(expected);
 });
 
 test('every key that the server prints can be set', () => {

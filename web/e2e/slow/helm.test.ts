@@ -10,7 +10,8 @@ import { startKubernetes } from './kubernetes';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const CHART = join(ROOT, 'deploy/helm/hubbub');
-const RELEASES = ['f27fe53', 'a2615025', 'c6a075ac', '21e59790', 'd0518bf8'];
+/** 0.6.0, and 0.1.0, whose values an installation still has if every upgrade used `--reuse-values`. */
+const RELEASES = ['de634bc3', 'f27fe53'];
 const VALUES = {
   config: { trace: { ratio: 0.25 }, files: { dir: '/files', user_bytes_max: 21_474_836_480 } },
   ingress: { enabled: true, className: 'haproxy', host: 'chat.example.org', tlsSecret: 'certificate' },
@@ -29,7 +30,7 @@ function releasedChart(commit: string) {
   return directory;
 }
 
-test('Kubernetes creates the pods of a cluster, and upgrades each released chart', { timeout: 600_000 }, async () => {
+test('Kubernetes creates the pods of a cluster, and upgrades released charts', { timeout: 600_000 }, async () => {
   const { kubectl, helm } = await startKubernetes();
   const list = async (...args: string[]) => JSON.parse(await kubectl(['get', ...args, '-o', 'json'])).items;
   await kubectl(['label', 'namespace', 'default', 'pod-security.kubernetes.io/enforce=restricted']);

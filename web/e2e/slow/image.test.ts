@@ -25,6 +25,7 @@ test('the image serves a conversation as its unprivileged user', { timeout: 1_20
 
   const address = `127.0.0.1:${await freePort()}`;
   const env = [`HUBBUB_LISTEN_HTTP=${address}`, `HUBBUB_LISTEN_ADMIN=127.0.0.1:${await freePort()}`, 'HUBBUB_OUTBOUND_ALLOW_PUBLIC=false'];
+  env.push('HUBBUB_AUTH_SIGNUP=open');
   const inside = ['run', '--isolation', 'chroot', ...env.flatMap((each) => ['--env', each]), container, '--'];
   const server = spawn('buildah', [...storage, ...inside, ...Entrypoint, ...Cmd], { stdio: ['ignore', 'ignore', 'inherit'] });
   onTestFinished(async () => {

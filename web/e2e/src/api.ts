@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { uuidv7 } from '@hubbub/sdk';
+import { withSetupCode } from './setup-link';
 
 export interface Person { name: string; display: string; password: string; id: string; access: string }
 
@@ -10,10 +11,12 @@ let count = 0;
 export class Api {
   constructor(private readonly url: string) {}
 
+  /** A node's first person is its administrator, unless it has an API key or an issuer. */
   async person(display: string): Promise<Person> {
     const name = `x${display.toLowerCase().replace(/[^a-z]/g, '').slice(0, 24)}${++count}`;
     const password = `canary-q7x of ${name}`;
-    const tokens = await this.ask<{ user: string; access: string }>('POST', '/v1/auth/signup', null, { name, display, password, device: randomUUID(), label: 'a test' });
+    const tokens = await withSetupCode(this.url, (invite) =>
+      this.ask<{ user: string; access: string }>('POST', '/v1/auth/signup', null, { name, display, password, invite, device: randomUUID(), label: 'a test' }));
     return { name, display, password, id: tokens.user, access: tokens.access };
   }
 

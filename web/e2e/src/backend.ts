@@ -38,6 +38,14 @@ export class Backend {
     return new Backend(node, admin, node.command(['apikey', 'create']).trim());
   }
 
+  /** Its tokens may delete their account, and replace its key backup or identity. */
+  withPrivacyScope(): ServerClient {
+    return new ServerClient({
+      base: this.node.url,
+      apiKey: this.node.command(['apikey', 'create', '--scopes', 'users,tokens,messages,privacy']).trim(),
+    });
+  }
+
   client(access: string): Client {
     const client = new Client({ base: this.node.url, getToken: () => access });
     this.clients.push(client);

@@ -2,6 +2,7 @@
 
 import type { Locator } from 'playwright-core';
 import type { Tab } from './browser';
+import { setupCode } from './setup-link';
 
 export const PASSWORD = 'canary-q7x correct horse';
 
@@ -45,17 +46,14 @@ export async function takeLink(tab: Tab): Promise<string> {
   return url;
 }
 
-/** Completes first-run setup as Ann Lee and ends in #general of the workspace Acme. By default, sign-up then needs an invitation. */
-export async function setUp(tab: Tab, signup?: 'open'): Promise<void> {
-  await tab.page.goto(`${tab.url}/`);
+/** Follows the set-up link as Ann Lee, chooses who can sign up, and ends in #general of the workspace Acme. */
+export async function setUp(tab: Tab, signup: 'open' | 'invite' = 'invite', code: string | undefined = setupCode(tab.url)): Promise<void> {
+  await tab.page.goto(`${tab.url}/signup#${code ?? ''}`);
   await sees(tab, 'Set up Hubbub');
   await signUp(tab, 'Ann Lee', 'ann');
   await field(tab, 'Workspace name').fill('Acme');
-  await sees(tab, 'requires an invitation');
-  if (signup) {
-    await field(tab, 'Who can sign up').selectOption(signup);
-    await sees(tab, 'Sign-up is open');
-  }
+  await field(tab, 'Who can sign up').selectOption(signup);
+  await sees(tab, signup === 'open' ? 'Sign-up is open' : 'requires an invitation');
   await button(tab, 'Create workspace').click();
   await tab.page.getByPlaceholder('Message #general').waitFor();
 }

@@ -2,7 +2,8 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { FileInfo, FileVersion, FileVersions, FolderPage } from '@hubbub/sdk';
 import { onTestFinished } from 'vitest';
@@ -63,9 +64,23 @@ export interface SyncRun {
   done: () => Promise<string>;
 }
 
+let currentStateHome: string | undefined;
+
+/** The directory in which the current test's syncs save their sign-ins. */
+export function stateHome(): string {
+  if (currentStateHome) return currentStateHome;
+  const directory = mkdtempSync(join(tmpdir(), 'hubbub-state-'));
+  onTestFinished(() => {
+    currentStateHome = undefined;
+    rmSync(directory, { recursive: true });
+  });
+  currentStateHome = directory;
+  return directory;
+}
+
 /** The process ends with the test at the latest. */
 export function runSync(args: string[], input = ''): SyncRun {
-  const child = spawn(program(), ['files', 'sync', ...args]);
+  const child = spawn(program(), ['files', 'sync', ...args], { env: { ...process.env, XDG_STATE_HOME: stateHome() } });
   const closed = once(child, 'close');
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text: string) => (output += text));

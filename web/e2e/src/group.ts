@@ -9,6 +9,7 @@ import { WAIT_MS } from '../../deadlines';
 import { currentPart } from './current-part';
 import { freePort } from './node';
 import { Program, program } from './program';
+import { registerLog } from './setup-link';
 
 export class Group {
   readonly urls: string[] = [];
@@ -65,9 +66,10 @@ class Member {
     const many = '1000000';
     this.env = {
       HUBBUB_NODE_DATA_DIR: join(folder, 'data'), HUBBUB_NODE_WEB_DIR: resolve(import.meta.dirname, '../../app/dist'), HUBBUB_LISTEN_HTTP: `127.0.0.1:${port}`,
-      HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST: many, HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE: many, HUBBUB_LIMITS_USER_EVENTS_BURST: many, ...env,
+      HUBBUB_AUTH_SIGNUP: 'open', HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST: many, HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE: many, HUBBUB_LIMITS_USER_EVENTS_BURST: many, ...env,
     };
     this.program = new Program(join(folder, 'log'), ['serve'], this.env);
+    registerLog(`http://127.0.0.1:${port}`, join(folder, 'log'));
   }
 
   start(): Promise<void> {

@@ -15,7 +15,7 @@ const concat = (...pieces: (Buffer | string)[]): Buffer => Buffer.concat(pieces.
 const riffChunk = (kind: string, body: Buffer): Buffer => concat(kind, bigEndian(body.length).reverse(), body);
 
 /** Orientation 6 (turn a quarter clockwise), and a GPS directory with the area's name. */
-const EXIF = concat(
+export const EXIF: Buffer = concat(
   hex('4d4d002a 00000008 0002 0112 0003 00000001 00060000 8825 0004 00000001 00000026 00000000'),
   hex('0001 001c 0007 00000011 00000038 00000000'),
   LOCATION,

@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import { WAIT_MS } from '../../deadlines';
 import { freePort } from './ports';
 import { Program, program } from './program';
+import { registerLog } from './setup-link';
 
 export { freePort };
 
@@ -26,16 +27,18 @@ export class HubbubNode {
     this.admin = `http://127.0.0.1:${admin}`;
     this.config = join(directory, 'hubbub.toml');
     this.program = new Program(join(directory, 'node.log'), ['serve', '--config', this.config], env);
+    registerLog(this.url, join(directory, 'node.log'));
+    const signup = auth.some((line) => line.startsWith('signup =')) ? [] : ['signup = "open"'];
     const many = 1_000_000;
     writeFileSync(this.config, [
       '[node]', `data_dir = ${JSON.stringify(join(directory, 'data'))}`, `web_dir = ${JSON.stringify(resolve(import.meta.dirname, '../../app/dist'))}`,
       '[listen]', `http = "127.0.0.1:${port}"`, `admin = "127.0.0.1:${admin}"`,
-      '[auth]', ...auth, `signups_per_address_burst = ${many}`, `wrong_per_address_burst = ${many}`,
+      '[auth]', ...signup, ...auth, `signups_per_address_burst = ${many}`, `wrong_per_address_burst = ${many}`,
       '[limits]', `user_events_per_minute = ${many}`, `user_events_burst = ${many}`, 'unauthenticated_per_address_max = 1000', '',
     ].join('\n'));
   }
 
-  /** `auth`: extra lines for the `[auth]` section. `env`: overrides; changes to `node.env` apply at the next `run`. */
+  /** `auth`: extra lines for the `[auth]` section, where sign-up is otherwise open. `env`: overrides; changes to `node.env` apply at the next `run`. */
   static async start(auth: string[] = [], env: Record<string, string> = {}): Promise<HubbubNode> {
     const node = await HubbubNode.create(auth, env);
     await node.run();

@@ -8,6 +8,7 @@ import { button, confirm, field, link, PASSWORD, row, rowAction, sees, signUp, t
 import { logIn } from '../src/identity/http';
 import { picture, serious } from '../src/look';
 import { HubbubNode } from '../src/node';
+import { setupCode } from '../src/setup-link';
 
 let node: HubbubNode, browser: Browser, api: Api, ann: Person;
 
@@ -165,6 +166,8 @@ test('an invite-only server explains setup, and signs up only with a link from a
   await tab.page.goto(`${restricted.url}/signup`);
   await sees(tab, 'hubbub user add NAME --admin');
   restricted.command(['user', 'add', ann.name, '--admin', '--password-stdin'], `${ann.password}\n`);
+  await tab.page.reload();
+  await field(tab, 'Invite code').waitFor();
   await signUp(tab, 'Dan', 'dan');
   await sees(tab, 'You need a valid invitation');
   await admin.signIn(ann);
@@ -202,17 +205,22 @@ test('colours and layout survive a reload, and stay readable with extreme colour
   }
 });
 
-test('a server that an API key set up offers sign-up only to a browser on its own machine', async () => {
-  const integrated = await HubbubNode.start();
-  onTestFinished(() => integrated.stop());
-  integrated.command(['apikey', 'create']);
-  const forwarded = await Tab.open(browser, integrated.url, { extraHTTPHeaders: { 'x-forwarded-for': '203.0.113.7' } });
-  await forwarded.page.goto(`${integrated.url}/signup`);
-  await sees(forwarded, 'Need an account? Ask your administrator.');
-  expect(await field(forwarded, 'Display name').count()).toBe(0);
+test('setup needs the link from the log, which can be pasted at any address of the server and works once', async () => {
+  const fresh = await HubbubNode.start(['signup = "auto"']);
+  onTestFinished(() => fresh.stop());
+  const code = setupCode(fresh.url)!;
+  const [operator, latecomer] = [await Tab.open(browser, fresh.url), await Tab.open(browser, fresh.url)];
+  await operator.page.goto(fresh.url);
+  await sees(operator, 'Set up Hubbub');
+  await signUp(operator, 'Dan', 'dan');
+  await sees(operator, 'This set-up link is wrong');
+  await picture(operator, 'setup-link');
+  expect(await serious(operator)).toEqual([]);
+  await field(operator, 'Set-up link').fill(`http://localhost:8080/signup#${code}`);
+  await button(operator, 'Sign up').click();
+  await sees(operator, 'requires an invitation');
 
-  const local = await Tab.open(browser, integrated.url);
-  await local.page.goto(`${integrated.url}/signup`);
-  await signUp(local, 'Dan', 'dan');
-  await sees(local, 'Welcome to Hubbub');
+  await latecomer.page.goto(`${fresh.url}/signup#${code}`);
+  await sees(latecomer, 'already set up');
+  await button(latecomer, 'Sign in').waitFor();
 });

@@ -85,7 +85,7 @@ test('a block closes a direct room and collapses its messages, until it is undon
   const [ada, ben] = [await backend.user(), await backend.user()];
   const asAda = new Actor(backend.node.url, await backend.server.issueToken(ada.id));
   const asBen = new Actor(backend.node.url, await backend.server.issueToken(ben.id));
-  const { room } = await asAda.ask<{ room: string }>('POST /rooms', { kind: 'direct', settings: {}, members: [ben.id] });
+  const { id: room } = await backend.server.ensureRoom({ kind: 'direct', members: [ada.id, ben.id] });
   const first = await asBen.post(room, 'rude');
   await asAda.ask(`POST /rooms/${room}/messages`, { text: 'stop', reply: first });
   await asBen.post(room, 'ruder');
@@ -382,34 +382,18 @@ async function liveChat(name: string): Promise<Widget> {
   return open(`name="${name}"`, fan);
 }
 
-test('a live chat returns a pending message to its field after a reload, and allows pushes in the background', async () => {
+test('a live chat sends its pending messages in order after a reload, and allows pushes in the background', async () => {
   const chat = await liveChat('pending');
-  const setDown = await withOutages(chat);
-  await setDown(true);
-  await chat.post('pending');
-  await chat.tab.composer.fill('typed');
-  await chat.tab.page.reload();
-  await setDown(false);
-  await eventually(() => chat.tab.composer.inputValue()).toBe('pending\ntyped');
-  await Promise.all([attentionReport(chat, false), chat.tab.page.evaluate(() => void (document.hasFocus = () => false))]);
-  await chat.tab.close();
-});
-
-test('a live chat returns pending messages in order, and takes them back if the page is restored', async () => {
-  const chat = await liveChat('restored');
-  const { page, composer } = chat.tab;
-  const transition = (type: string) => page.evaluate((name) => dispatchEvent(new PageTransitionEvent(name, { persisted: true })), type);
   const setDown = await withOutages(chat);
   await setDown(true);
   await chat.post('one');
   await chat.post('two');
-  await composer.fill('typed');
-  await transition('pagehide');
-  expect.soft(await composer.inputValue()).toBe('one\ntwo\ntyped');
-  await transition('pageshow');
+  await chat.tab.composer.fill('typed');
+  await chat.tab.page.reload();
   await setDown(false);
   await eventually(() => chat.texts()).toEqual(['one', 'two']);
-  expect(await composer.inputValue()).toBe('typed');
+  expect(await chat.tab.composer.inputValue()).toBe('typed');
+  await Promise.all([attentionReport(chat, false), chat.tab.page.evaluate(() => void (document.hasFocus = () => false))]);
   await chat.tab.close();
 });
 

@@ -5,6 +5,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { sees, userMenu } from '../src/controls';
 import { documentsAs } from '../src/documents';
 import { misfits, picture, serious } from '../src/look';
 import { workspaceWithChannel } from '../src/moderation';
@@ -91,6 +92,13 @@ test('offline edits merge, even after the page was closed', async () => {
     await tab.page.keyboard.type(text);
   }
   await eventually(() => storedCopies(phone)).toBe(1);
+  await desktop.page.getByRole('link', { name: 'Back to the conversation' }).click();
+  await eventually(() => storedCopies(desktop)).toBe(1);
+  await userMenu(desktop, 'Sign out');
+  await sees(desktop, 'Changes to a document have not been saved');
+  await picture(desktop, 'document-sign-out');
+  await click(desktop, 'Cancel');
+  await desktop.page.goBack();
   await phone.page.close();
   await node.run();
   phone = phone.beside(await phone.context.newPage());

@@ -55,6 +55,13 @@ async function looksRight(tab: Tab, name: string) {
   expect(await misfits(tab)).toEqual([]);
 }
 
+async function edit(tab: Tab, text: string, replacement: string) {
+  await tab.menu(text, 'Edit');
+  await eventually(() => tab.composer.inputValue()).toContain(text);
+  await tab.say(`${replacement} ${MARKER}`);
+  await reads(tab, replacement);
+}
+
 async function createRecoveryKey(tab: Tab) {
   await button(tab, 'Set up recovery').click();
   await confirm(tab, 'Create recovery key');
@@ -254,6 +261,7 @@ test('an identity change shows a warning', async () => {
   await userMenu(ben, 'Settings');
   await ben.page.getByRole('tab', { name: 'Encryption' }).click();
   await confirm(ben, 'Reset identity');
+  await field(ben, 'Current password').fill(users.ben.password);
   await confirm(ben, 'Reset identity');
   for (const tab of [ann, cat]) await sees(tab, 'The identity of Ben has changed');
   await looksRight(ann, 'changed');
@@ -278,14 +286,6 @@ test('a device is flagged until another device of its user verifies it', async (
   await phone.close();
 });
 
-test('the password form warns a user without a backup', async () => {
-  await userMenu(ben, 'Settings');
-  await ben.page.getByRole('tab', { name: 'Password' }).click();
-  await sees(ben, 'You will lose the encrypted messages that only they can read');
-  await looksRight(ben, 'password');
-  await confirm(ben, 'Close');
-});
-
 test('signing out without a backup warns, then deletes the keys', async () => {
   expect(await databases(ben)).not.toEqual(['hubbub']);
   await userMenu(ben, 'Sign out');
@@ -303,6 +303,7 @@ test('a removed member sends no draft, and cannot read what they missed', async 
   await cat.composer.fill(`unsent ${MARKER}`);
   await api.ask('DELETE', `/v1/rooms/${room}/members/${users.cat.id}`, users.ann);
   await cat.composer.waitFor({ state: 'detached' });
+  await edit(ann, 'successor', 'heir');
   await ann.say(`meanwhile ${MARKER}`);
   await reads(ann, 'meanwhile');
   await api.ask('PUT', `/v1/rooms/${room}/members/${users.cat.id}`, users.ann, {});
@@ -310,7 +311,12 @@ test('a removed member sends no draft, and cannot read what they missed', async 
   await ann.say(`welcome ${MARKER}`);
   await reads(cat, 'welcome');
   await sees(cat, 'Sent before you joined');
-  expect(await cat.message('meanwhile').count()).toBe(0);
+  await reads(cat, 'successor');
+  await sees(cat, 'This message was edited later');
+  await edit(ann, 'meanwhile', 'in between');
+  await edit(ann, 'heir', 'deputy');
+  await reads(cat, 'deputy');
+  expect(await cat.list.innerText()).not.toMatch(/meanwhile|in between/);
 });
 
 test('with a backup, signing out needs no warning and loses nothing', async () => {

@@ -5,6 +5,7 @@ import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, setUp, signUp, takeLink } from '../src/controls';
 import { HubbubNode } from '../src/node';
 import { startPrefixProxy } from '../src/prefix';
+import { setupCode } from '../src/setup-link';
 
 test('under /chat/, assets, API, socket, links, manifest and the offline shell stay inside the prefix', async () => {
   const [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
@@ -15,7 +16,7 @@ test('under /chat/, assets, API, socket, links, manifest and the offline shell s
     await node.stop();
   });
   const ann = await Tab.open(browser, proxy.url, { permissions: ['clipboard-read', 'clipboard-write'] });
-  await setUp(ann);
+  await setUp(ann, 'invite', setupCode(node.url));
   await button(ann, 'Invite people').click();
   await button(ann, 'Create link').click();
   const invite = await takeLink(ann);

@@ -7,11 +7,12 @@ import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, confirm, field, sees } from '../src/controls';
 import type { HubbubNode } from '../src/node';
 import { editField, ElementHost, UNSENT } from '../src/release/components';
-import { LEVEL_3_RELEASES, PASSWORD, RELEASES, startOn, unpacked, type Manifest } from '../src/release/fixture';
+import { LEVEL_3_RELEASES, LEVEL_4_RELEASES, PASSWORD, RELEASES, startOn, unpacked, type Manifest } from '../src/release/fixture';
 import * as scenario from '../src/release/scenario';
 import { restoreStorage, storedRows, type SavedStorage } from '../src/release/storage';
 
-const { CACHED, DRAFT, ENCRYPTED, ENCRYPTED_FILE, OFFLINE_DRAFT, QUEUED, SAVED_DOCUMENT, UNSAVED_EDIT, editor, reads } = scenario;
+const { CACHED, DRAFT, ENCRYPTED, ENCRYPTED_FILE, OFFLINE_DRAFT, QUEUED, SAVED_DOCUMENT, UNSAVED_EDIT, UNSENT_FILE, editor, reads } =
+  scenario;
 
 describe.each(RELEASES)('the browser storage of %s', (release) => {
   let node: HubbubNode, manifest: Manifest, browser: Browser, fixture: scenario.BrowserFixture, ben: Tab;
@@ -54,6 +55,18 @@ describe.each(RELEASES)('the browser storage of %s', (release) => {
     await ben.page.getByRole('radio', { name: 'Do not disturb', checked: true }).waitFor();
     await ben.page.keyboard.press('Escape');
   });
+
+  if (LEVEL_4_RELEASES.includes(release)) {
+    test('a message with an unsent file is delivered once', async () => {
+      await ben.enter(manifest.rooms.uploads);
+      await reads(ben, UNSENT_FILE.caption);
+      const link = ben.page.getByRole('link', { name: `Download ${UNSENT_FILE.name}` });
+      const [download] = await Promise.all([ben.page.waitForEvent('download'), link.click()]);
+      expect(readFileSync(await download.path(), 'utf8')).toBe(UNSENT_FILE.content);
+      await eventually(() => storedRows(ben, 'hubbub-uploads', 'contents')).toBe('[]');
+      expect(await ben.texts).toEqual([UNSENT_FILE.caption]);
+    });
+  }
 
   test('the key store decrypts the history and its file, and encrypts a new message', async () => {
     await ben.enter(manifest.rooms.secret);

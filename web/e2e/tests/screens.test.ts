@@ -15,6 +15,7 @@ import { button, confirm, field, link, sees, userMenu } from '../src/controls';
 import { furnish } from '../src/furnish';
 import { misfits, picture, serious } from '../src/look';
 import { HubbubNode } from '../src/node';
+import { setupCode } from '../src/setup-link';
 
 type Check = (name: string) => Promise<void>;
 
@@ -58,7 +59,7 @@ test.each([
     await check(name);
   };
 
-  await visit('/', say('setup.title'), 'setup-account');
+  await visit(`/signup#${setupCode(node.url) ?? ''}`, say('setup.title'), 'setup-account');
   const api = new Api(node.url);
   const { ann, room, workspace, everybody } = await furnish(api);
   const unjoined = await api.room(everybody[1]!, 'channel', { name: 'random', topic: 'Anything but work', workspace, public: true }, []);

@@ -5,6 +5,7 @@ import type { Addresses } from './addresses';
 import { RequestError } from './codes';
 import { RecentSignIn } from './reauthentication';
 import { ask, type Asking } from './rest';
+import { PendingSignOut, type EndingLogin } from './sign-out';
 import { callForToken, defaultTokenStore, isRefusedToken, redeemToken, REFRESH_MARGIN_MS, type RefreshTokenStore } from './tokens';
 import type { DeviceId, OidcFlow, OidcGrant, Tokens } from './types';
 
@@ -27,10 +28,14 @@ export interface AuthOptions {
 export class Auth {
   tokens: Tokens | null = null;
   readonly recentSignIn = new RecentSignIn();
+  /** The state of a `logOut` that has not reached the server. */
+  readonly pendingSignOut: PendingSignOut;
   /** Can answer a request instead of `ask`. `ReadBatcher` sets it. */
   intercept?: (path: string, asking?: Asking) => Promise<unknown> | undefined;
   /** Called when `logOut` or `revoke` begins. `HubbubProvider` sets it, to erase unsent text. */
   onSignOut?: () => void;
+  /** Called when a refresh finds that the user has removed this device from another one. Delete its encryption keys then. */
+  onDeviceRemoved?: () => void;
   /** When the access token expires, in Unix milliseconds by the local clock. */
   expiresAt = 0;
   private refreshing?: Promise<Tokens> | null;
@@ -42,6 +47,12 @@ export class Auth {
 
   constructor(options: AuthOptions) {
     this.options = { ...options, keep: options.keep ?? defaultTokenStore(options.addresses.own.base) };
+    this.pendingSignOut = new PendingSignOut(this.server, (login) => this.end(login, login.tokens ? options.getToken : undefined), (act) => this.locked(act));
+  }
+
+  /** The first base URL that was passed. It names the server in the browser's storage. */
+  get server(): string {
+    return this.options.addresses.own.base;
   }
 
   /** This installation's device ID. A backend that issues access tokens should pass it to `issueToken`. */
@@ -65,12 +76,12 @@ export class Auth {
 
   /** `invite`: the code of an invitation, where sign-up needs one. */
   signUp(name: string, display: string, password: string, invite?: string): Promise<Tokens> {
-    return this.take('/v1/auth/signup', { name, display, password, ...this.origin, ...(invite && { invite }) });
+    return this.exclusively(() => this.take('/v1/auth/signup', { name, display, password, ...this.origin, ...(invite && { invite }) }));
   }
 
   /** `code`: a TOTP or recovery code, after a first attempt failed with `totp_required`. */
   logIn(name: string, password: string, code?: string): Promise<Tokens> {
-    return this.take('/v1/auth/login', { name, password, ...this.origin, ...(code && { code }) });
+    return this.exclusively(() => this.take('/v1/auth/login', { name, password, ...this.origin, ...(code && { code }) }));
   }
 
   /** Store the flow, open its `url`, and call `finishOidc` if the redirect carries its `state`. `issuer` chooses the provider. */
@@ -83,37 +94,51 @@ export class Auth {
     return this.exclusively(() => this.take(code ? '/v1/auth/claim' : '/v1/auth/oidc/finish', { grant, code, ...this.origin }));
   }
 
-  /** Ends this device's login and its pushes, and ignores a failure. It may call `getToken`, so await it before your own sign-out. */
+  /**
+   * Ends this device's login and its pushes. After a temporary failure it resolves, and tries again in the background; a browser also does
+   * after a reload. It may call `getToken`, so await it before your own sign-out.
+   */
   async logOut(): Promise<void> {
-    const revoked = this.revoke();
-    const forget = (): void => this.options.keep?.save(null);
+    const { getToken, keep } = this.options;
+    // Without a token, nothing says whose login it is, and a later attempt could end that of the next user.
+    if (getToken && !this.tokens && !this.former && !this.pendingSignOut.exists) return this.revoke().catch(() => undefined);
+    this.onSignOut?.();
+    const forget = (): void => {
+      this.pendingSignOut.begin({ tokens: this.tokens ?? this.former, refresh: keep?.load() });
+      this.tokens = null;
+      keep?.save(null);
+    };
     forget();
-    // A refresh in flight stores its token again.
-    this.rotating?.then(forget).catch(() => undefined);
-    await revoked.catch(() => undefined);
+    // A refresh in flight stores new tokens, and the server ignores a sign-out with the spent ones.
+    await this.rotating?.then(forget, () => undefined);
+    await this.pendingSignOut.retry();
   }
 
   /** Like `logOut`, but rejects after a temporary failure of the server or of `getToken`. The login may still be valid; try again. */
   async revoke(): Promise<void> {
     this.onSignOut?.();
-    const { getToken, keep } = this.options;
-    let refresh = keep?.load();
-    let held = this.tokens;
+    if (this.pendingSignOut.exists) return this.pendingSignOut.finish();
+    const { keep } = this.options;
+    let login: EndingLogin = { tokens: this.tokens, refresh: keep?.load() };
     this.tokens = null;
     // The server ignores a sign-out with a spent refresh token.
     const rotated = this.rotating && (await this.rotating.catch(() => undefined));
     if (rotated) {
-      held = rotated;
-      refresh = rotated.refresh;
+      login = { tokens: rotated, refresh: rotated.refresh };
       this.tokens = null;
     }
+    await this.end(login, this.options.getToken);
+    if (login.refresh && keep?.load() === login.refresh) keep.save(null);
+  }
+
+  /** Rejects only after a temporary failure. */
+  private async end({ tokens, refresh }: EndingLogin, getToken: AuthOptions['getToken']): Promise<void> {
     try {
-      if (getToken) await this.endIssuedLogin(getToken, held ?? this.former, refresh);
-      else await this.endLogin(held, refresh);
+      if (getToken) await this.endIssuedLogin(getToken, tokens ?? this.former, refresh);
+      else await this.endLogin(tokens, refresh);
     } catch (error) {
       if (!(error instanceof RequestError) || error.temporary) throw error;
     }
-    if (refresh && keep?.load() === refresh) keep.save(null);
   }
 
   /** Tries the `held` token first, because the application may no longer issue one. */
@@ -154,7 +179,12 @@ export class Auth {
     this.refreshing = null;
   }
 
+  /** A sign-in replaces the cookie, and a refresh would undo a sign-out, so both wait for a pending one. */
   private exclusively(act: () => Promise<Tokens>): Promise<Tokens> {
+    return this.locked(() => (this.pendingSignOut.exists ? this.pendingSignOut.finish().then(act) : act()));
+  }
+
+  private locked<T>(act: () => Promise<T>): Promise<T> {
     return this.options.lock ? this.options.lock(act) : act();
   }
 
@@ -163,7 +193,11 @@ export class Auth {
     const { device, keep } = this.options;
     const refresh = keep?.load();
     // The device is what lets a refresh whose answer was lost be asked again.
-    return (this.rotating = this.take('/v1/auth/refresh', refresh ? { refresh, device } : { device }).finally(() => (this.rotating = undefined)));
+    const rotated = this.take('/v1/auth/refresh', refresh ? { refresh, device } : { device }).catch((error: unknown) => {
+      if (error instanceof RequestError && error.reason === 'device_removed') this.onDeviceRemoved?.();
+      throw error;
+    });
+    return (this.rotating = rotated.finally(() => (this.rotating = undefined)));
   }
 
   private async redeem(getToken: () => string | Promise<string>): Promise<Tokens> {
@@ -171,6 +205,7 @@ export class Auth {
   }
 
   private async exchange(getToken: () => string | Promise<string>): Promise<Tokens> {
+    if (this.pendingSignOut.exists) await this.locked(() => this.pendingSignOut.finish());
     const tokens = await this.redeem(getToken);
     // The outbox must not send one user's messages as another.
     if (this.tokens && this.tokens.user !== tokens.user)

@@ -10,6 +10,8 @@ export type ChatMessage = Omit<Event, 'body'> &
   Message & {
     /** Set if the message was imported from another system. `at` is then its original time. */
     imported?: true;
+    /** When the server stored the message, in Unix milliseconds. It differs from `at` only for an imported message. */
+    storedAt: number;
   };
 
 /** Selects a page for `Client.history`. */
@@ -32,7 +34,7 @@ export interface HistoryPage {
 export function chatMessageOf(event: Event): ChatMessage | null {
   const message = messageOf(event);
   const { body: _body, ...envelope } = event;
-  return message && { ...message, ...envelope, ...(message.origin && { at: message.origin.at, imported: true }) };
+  return message && { ...message, ...envelope, storedAt: event.at, ...(message.origin && { at: message.origin.at, imported: true }) };
 }
 
 /** Reads compact pages backwards until it has `limit` messages or reaches the start of the room. */

@@ -10,7 +10,6 @@ import type { Positions } from './delivery';
 import { storedDevice } from './device';
 import { Emitter } from './emitter';
 import { SYSTEM_USER } from './events';
-import { LEVEL } from './generated/types';
 import { NIL, uuidv7 } from './ids';
 import type { Link } from './link';
 import { EMPTY_LOG, marksOf } from './log';
@@ -46,6 +45,8 @@ export interface ClientOptions extends Omit<AuthOptions, 'addresses'>, SocketOpt
   maxCachedEvents?: number;
   /** Starts with the recent and the unread rooms instead of all. Pages that share a socket must all pass one. */
   recentRooms?: RecentRooms;
+  /** Awaited each time the outbox is about to send a request. A permanent `RequestError` fails the entry; other errors are retried. */
+  beforeSend?: (room: RoomId, act: Act) => Promise<void>;
 }
 
 /** Only `base` is required. In a browser, `device` defaults to an ID that is kept in `localStorage`. Elsewhere, pass a saved one. */
@@ -103,11 +104,11 @@ export class Client extends Emitter<ClientEvents> {
     const { device = storedDevice() ?? (options.getToken ? NIL : uuidv7()), label = '' } = options;
     const addresses = new Addresses([sockets].flat().map((socket, n) => ({ socket, base: bases[n] ?? bases[0] ?? '' })));
     this.auth = new Auth({ ...options, addresses, device, label });
-    this.rest = reads(this.auth.ask, () => (this.rooms.encrypted.size > 0 || (this.ready && this.ready.level >= 4) ? LEVEL : undefined));
+    this.rest = reads(this.auth.ask);
     const tokens = helloTokens(this.auth, (request) => direct.request('rpc', request));
     const direct: Connection = new Connection({ ...options, addresses, hello: async (stale) => this.hello(await tokens.next(stale), device) });
-    direct.on('ready', (ready) => tokens.renew(ready.level));
-    direct.on('said', () => tokens.renew(direct.state === 'open' && this.ready ? this.ready.level : 0));
+    direct.on('ready', () => tokens.renew());
+    direct.on('said', () => { if (direct.state === 'open') tokens.renew(); });
     const { share } = options;
     this.shared = share ? new SharedLink({ ...options, direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share }) : null;
     this.connection = this.shared ?? direct;
@@ -118,7 +119,7 @@ export class Client extends Emitter<ClientEvents> {
       backlog: (query) => history(query).then((page) => this.confirmPage(page)),
       positions: options.positions,
       maxCachedEvents: options.maxCachedEvents,
-      compactHistory: options.compactHistory ? this.rest.compactPage : undefined,
+      compactHistory: options.compactHistory ? (room, query) => retry(() => this.rest.compactPage(room, query)) : undefined,
       stateHash: async (room, from, to) => {
         const answer = await this.connection.request('state_hash', { room, from, to });
         return 'state_hash' in answer ? answer.state_hash.hash : '';
@@ -126,7 +127,10 @@ export class Client extends Emitter<ClientEvents> {
     });
     const outbox: OutboxOptions = {
       store: options.outbox ?? new MemoryOutbox(),
-      send: (order, act, encrypt) => this.submit(order, act, encrypt),
+      send: async (order, act, encrypt) => {
+        if (options.beforeSend) await options.beforeSend(order.room, act);
+        return this.submit(order, act, encrypt);
+      },
       isEncrypted: (room) => this.rooms.encrypted.has(room),
       loadRoom: options.recentRooms?.load.bind(options.recentRooms),
       headOf: (room) => this.headOf(room),
@@ -341,7 +345,7 @@ export class Client extends Emitter<ClientEvents> {
     for (const room of this.shown) this.recentRooms?.load(room).catch((error: Error) => this.emit('error', error));
     this.releaseShown?.();
     this.releaseShown = this.rooms.retain(...this.shown);
-    if (this.ready && this.ready.level >= 4) this.connection.tell('show', { rooms: this.shown });
+    this.connection.tell('show', { rooms: this.shown });
   }
 
   /** A node that went away asked to come back later; not while something waits to be sent. */
@@ -380,7 +384,6 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   private onSaid(said: ServerEvent): void {
-    this.presenceRequests.onFrame();
     this.rooms.hear(said);
     this.markers.onFrame(said);
     // After the room has it: own text is in one place or the other at every moment.

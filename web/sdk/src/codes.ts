@@ -12,6 +12,8 @@ export const isTemporary = (code: string): boolean => TEMPORARY.includes(code);
 /** Whether a client may connect again by itself after this close code. */
 export const mayReconnect = (code: number): boolean => !PROTOCOL_VIOLATIONS.includes(code) && !(code >= 4100 && code <= 4199);
 
+export const CLOSE_PROTOCOL_ERROR = 1002;
+
 /** The access token was refused: refresh it before giving up. */
 export const CLOSE_STALE_TOKEN = 4101;
 
@@ -35,6 +37,8 @@ export class RequestError extends Error {
     return this.code === 'offline' || isTemporary(this.code);
   }
 }
+
+export const serverTooOld = (): RequestError => new RequestError('protocol_error', 'the server is too old; upgrade it to 0.6.0 or later');
 
 /** A `RequestError` as plain data, for a store or for another page. */
 export type ErrorData = Pick<RequestError, 'code' | 'message'> & Partial<Pick<RequestError, 'retryAfterMs' | 'reason'>>;

@@ -7,7 +7,7 @@ import { checkFrame } from './frame-check';
 import type { Link } from './link';
 import { connectionCore, type ConnectionState, type Core, type SocketOptions } from './socket/core';
 import { errorOf, ID_MAX } from './socket/requests';
-import { TOKEN_RENEWALS_MAX } from './tokens';
+import { callForToken, TOKEN_RENEWALS_MAX } from './tokens';
 import type { Act, Done, Hello, Order, Page, Ready, Remarks, Requests, ServerEvent } from './types';
 
 export type { ConnectionState };
@@ -16,6 +16,8 @@ export interface ConnectionOptions extends SocketOptions {
   addresses: Addresses;
   /** Called for each attempt. `stale` says that the last token was refused. Throw a permanent `RequestError` to stop. */
   hello: (stale: boolean) => Promise<Hello>;
+  /** Returns the token with which to answer `token_expiring`. */
+  getToken?: () => string | Promise<string>;
   /** Asks for a `ready` with only some of the rooms that have nothing unread: see `RecentRooms`. */
   recentRooms?: { query: string };
   random?: () => number;
@@ -25,9 +27,9 @@ export interface ConnectionEvents {
   state: ConnectionState;
   ready: Ready;
   said: ServerEvent;
-  /** The connection will not reconnect by itself: `revoked` needs a new sign-in, and `refused` usually a newer client. */
+  /** The connection will not reconnect by itself: `revoked` needs a new sign-in, and `refused` usually a newer client or server. */
   stopped: 'revoked' | 'refused';
-  /** No token could be obtained, WebSockets are blocked, or another of the user's connections evicted this one. */
+  /** No token could be obtained, a renewal was refused, WebSockets are blocked, the server is too old, or another of the user's connections evicted this one. */
   error: Error;
 }
 
@@ -59,6 +61,12 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
           // A listener may have stopped the connection.
           if (this.state === 'open') this.emit('ready', ready);
           return;
+        }
+        // The server repeats the notice until a renewal succeeds.
+        if ('token_expiring' in frame && options.getToken) {
+          callForToken(options.getToken)
+            .then((token) => core.request((id) => ({ renew: { id, token } })))
+            .catch((error: Error) => this.state === 'open' && this.emit('error', error));
         }
         // The user is in too many rooms. The close code that follows does not say so.
         if ('error' in frame && this.state !== 'open' && frame.error.code === 'too_long') this.emit('error', errorOf(frame));

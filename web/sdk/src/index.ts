@@ -60,8 +60,7 @@ export {
   type Span,
 } from './log';
 export { emojiKey, isPinned, mark, NO_MARKS, standing, targetOf, type Edit, type Marks, type Reaction } from './marks';
-export { MemoryOutbox, Outbox, OUTBOX_MAX, type Entry, type OutboxStore } from './outbox';
-export { canWithdraw, withdraw } from './withdraw';
+export { canWithdraw, MemoryOutbox, Outbox, OUTBOX_MAX, withdraw, type AddOptions, type Entry, type OutboxStore } from './outbox';
 export type { ConfirmIdentity } from './reauthentication';
 export type { Ask, Asking } from './rest';
 export { Rooms, type Room } from './rooms';

@@ -20,8 +20,15 @@ export const NO_MARKS: Marks = { edits: [], deleted: null, pin: null, reactions:
 
 /** The message that an event speaks about, if it does. */
 export function targetOf(event: Event): number | null {
-  const body = event.body as unknown as Partial<Record<string, { target: number }>>;
-  return (body.edit ?? body.encrypted_edit ?? body.edit_custom ?? body.delete ?? body.react ?? body.pin)?.target ?? null;
+  const body = event.body;
+  if (typeof body === 'string') return null;
+  if ('edit' in body) return body.edit.target;
+  if ('encrypted_edit' in body) return body.encrypted_edit.target;
+  if ('edit_custom' in body) return body.edit_custom.target;
+  if ('delete' in body) return body.delete.target;
+  if ('react' in body) return body.react.target;
+  if ('pin' in body) return body.pin.target;
+  return null;
 }
 
 export function mark(marks: Marks, event: Event): Marks {

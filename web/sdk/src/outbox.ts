@@ -48,6 +48,20 @@ export interface OutboxOptions {
   now?: () => number;
 }
 
+/** For a caller that stores a request itself, and may add it again after a crash. */
+export interface AddOptions {
+  /** A UUIDv7. If the outbox has an entry with it, `add` returns that entry. */
+  cmid?: string;
+  /** For a repeat: the room's head before the first attempt. The server searches above it for the cmid. */
+  after?: number | null;
+}
+
+/** Whether the server certainly does not have the request: it has never been sent, or was refused. */
+export const canWithdraw = ({ state }: Entry): boolean => state === 'queued' || state === 'failed';
+
+/** Calls `outbox.withdraw`. */
+export const withdraw = (outbox: Outbox, cmid: string): Promise<boolean> => outbox.withdraw(cmid);
+
 export const OUTBOX_MAX = 500;
 const WINDOW = 6;
 
@@ -123,14 +137,19 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
   }
 
   /** In the list at once; on its way once it is stored. */
-  async add(room: RoomId, act: Act): Promise<Entry> {
+  async add(room: RoomId, act: Act, { cmid, after = null }: AddOptions = {}): Promise<Entry> {
+    // Another page may have added the first attempt.
+    if (after !== null) await this.reload();
+    const existing = this.entries.find((entry) => entry.cmid === cmid);
+    if (existing) return existing;
     // The server has an acknowledged entry's text. A failed entry's text exists only here, so it stays until the application discards it.
     const acked = this.entries.length >= OUTBOX_MAX && this.entries.find(({ state }) => state === 'acked');
     if (acked) this.discard(acked.cmid).catch(() => undefined);
     if (this.entries.length >= OUTBOX_MAX) throw new RequestError('busy', 'the outbox is full; wait, or discard failed entries');
     const at = Math.max((this.options.now ?? Date.now)(), this.lastAt + 1);
     this.lastAt = at;
-    const entry: Entry = { cmid: uuidv7(at), room, act, at, after: null, state: 'queued' };
+    // The server may already have a repeat, so it must not be withdrawn.
+    const entry: Entry = { cmid: cmid ?? uuidv7(at), room, act, at, after, state: after === null ? 'queued' : 'sent' };
     if (this.options.isEncrypted?.(room)) entry.encrypt = true;
     this.change([...this.entries, entry]);
     await this.write(entry);
@@ -144,6 +163,16 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
     if (entry?.state !== 'failed') return;
     await this.discard(cmid);
     await this.add(entry.room, entry.act);
+  }
+
+  /** Removes a request that has never been sent, or was refused. Resolves to false if the server may have it. */
+  async withdraw(cmid: string): Promise<boolean> {
+    // Another page may have sent it.
+    await this.reload();
+    if (!this.entries.some((entry) => entry.cmid === cmid && canWithdraw(entry))) return false;
+    await this.discard(cmid);
+    this.emit('withdrawn', cmid);
+    return true;
   }
 
   async discard(cmid: string): Promise<void> {

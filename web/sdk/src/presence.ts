@@ -4,19 +4,15 @@ import type { Link } from './link';
 import { retry } from './retry';
 import type { Ready, Status, UserId } from './types';
 
-/** A node before 0.6.0 saves a status up to 10 s after confirming it. */
-const STATUS_SAVE_MS = 15_000;
-
 export interface PresenceRequests {
   choose: (status: Status) => void;
   watch: (users: UserId[]) => void;
   onReady: (ready: Ready) => void;
-  onFrame: () => void;
 }
 
 export function presenceRequests(connection: Link, onError: (error: Error) => void): PresenceRequests {
-  /** Sent again only until the server has saved it. Sending it later could undo another device's choice. */
-  let chosen: { status: Status; savedAt: number } | undefined;
+  /** Sent again only until the server has confirmed it. Sending it later could undo another device's choice. */
+  let chosen: { status: Status } | undefined;
   let watched: UserId[] = [];
   let ready: Ready | undefined;
 
@@ -30,11 +26,11 @@ export function presenceRequests(connection: Link, onError: (error: Error) => vo
   }
 
   function choose(status: Status): void {
-    const choice = (chosen = { status, savedAt: Infinity });
+    const choice = (chosen = { status });
     whileOpen(async () => {
       if (chosen !== choice) return;
       await connection.request('presence', { status });
-      choice.savedAt = Date.now() + STATUS_SAVE_MS;
+      if (chosen === choice) chosen = undefined;
     });
   }
 
@@ -53,9 +49,6 @@ export function presenceRequests(connection: Link, onError: (error: Error) => vo
       ready = next;
       if (chosen) choose(chosen.status);
       if (watched.length > 0) watch(watched);
-    },
-    onFrame() {
-      if (chosen && Date.now() > chosen.savedAt) chosen = undefined;
     },
   };
 }

@@ -1,7 +1,7 @@
 // Combines the reads that a screen starts together into one request.
 
 import type { Auth } from './auth';
-import { isTemporary, RequestError } from './codes';
+import { RequestError } from './codes';
 import { queryString } from './http';
 import type { ReadResponses } from './types';
 
@@ -45,8 +45,7 @@ export class ReadBatcher {
     try {
       if (reads.length > 1) batch = await this.auth.ask<ReadResponses>('/v1/batch', { method: 'POST', body });
     } catch (error) {
-      // Single requests would add to an overload. After any other failure they are sent, because an older server has no batches.
-      if (error instanceof RequestError && isTemporary(error.code)) return reads.forEach(([, resolve]) => resolve(Promise.reject(error)));
+      return reads.forEach(([, resolve]) => resolve(Promise.reject(error)));
     }
     reads.forEach(([path, resolve], index) => {
       const response = batch?.responses[index];

@@ -8,8 +8,6 @@ import { roleGiven } from './join-search';
 import { retry, sharePending } from './retry';
 import type { InboxPage, InboxRoom, RoomId, RoomState, ServerEvent } from './types';
 
-/** The protocol level from which servers shorten `ready`. */
-const RECENT_LEVEL = 6;
 const LOADS_MAX = 4;
 /** The frames that wait for one room's state. Events beyond that are fetched from history. */
 const HELD_MAX = 200;
@@ -41,8 +39,8 @@ export class RecentRooms {
   attach(client: Client): void {
     if (this.client) throw new Error('each client needs a `RecentRooms` of its own');
     this.client = client;
-    client.connection.on('ready', ({ level }) => {
-      client.rooms.isPartial = level >= RECENT_LEVEL;
+    client.connection.on('ready', () => {
+      client.rooms.isPartial = true;
       this.held.clear();
       this.left.clear();
       this.cursor = undefined;
@@ -63,7 +61,6 @@ export class RecentRooms {
   async loadMore(limit: number = 200): Promise<boolean> {
     const { client, cursor, generation } = this;
     if (!client?.ready) throw new RequestError('offline', 'the client has not connected yet');
-    if (!client.rooms.isPartial) return false;
     const page = await retry(() => client.auth.ask<InboxPage>('/v1/inbox', { query: { cursor, limit } }));
     if (generation !== this.generation) return true;
     for (const row of page.rooms) this.adopt(client, stateOf(row));

@@ -34,8 +34,8 @@ export async function ask<T>(base: string, path: string, access: string | null, 
   });
 }
 
-/** Every list and look-up that the app needs. `level` is the protocol level to request events at; older servers refuse it. */
-export const reads = (ask: Ask, level?: () => number | undefined) => ({
+/** Every list and look-up that the app needs. */
+export const reads = (ask: Ask) => ({
   me: () => ask<Profile>('/v1/me'),
   changeProfile: (display: string) => ask<Profile>('/v1/me', { method: 'PATCH', body: { display } }),
   users: (q: string, limit = 20) => ask<{ users: Profile[] }>('/v1/users', { query: { q, limit } }).then((found) => found.users),
@@ -52,10 +52,9 @@ export const reads = (ask: Ask, level?: () => number | undefined) => ({
     ask<{ channels: ChannelEntry[]; cursor?: string }>(`/v1/workspaces/${workspace}/channels`, { query: { cursor, limit: 200 } }),
   receipts: (room: RoomId, cursor?: string) =>
     ask<{ receipts: ReceiptEntry[]; cursor?: string }>(`/v1/rooms/${room}/receipts`, { query: { cursor, limit: 200 } }),
-  pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100, level: level?.() } }),
+  pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100, level: LEVEL } }),
   putMember: (room: RoomId, user: UserId, key: string) => ask<void>(`/v1/rooms/${room}/members/${user}`, { method: 'PUT', body: {}, key }),
-  page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query: { level: level?.(), ...query } }).then(decodePage),
-  // Every server that has compact pages accepts a level.
+  page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query: { level: LEVEL, ...query } }).then(decodePage),
   compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true', level: LEVEL } }).then(decodePage),
 });
 

@@ -14,12 +14,11 @@ export interface AccessTokens {
 export interface HelloTokens {
   /** The token for the next `hello`. `stale` says that the last one was refused. */
   next(stale: boolean): Promise<string>;
-  /** Call it for each frame of an open connection, with the server's protocol level. Heartbeats make that often enough. */
-  renew(level: number): void;
+  /** Call it for each frame of an open connection. Heartbeats make that often enough. */
+  renew(): void;
   forget(): void;
 }
 
-const RESUME_LEVEL = 5;
 const RENEW_BEFORE_MS = 120_000;
 const RENEW_PAUSE_MS = 30_000;
 const RESUME_MARGIN_MS = 5_000;
@@ -43,12 +42,11 @@ export function helloTokens(auth: AccessTokens, rpc: (request: Requests['rpc']) 
         ? token.access
         : auth.access(stale);
     },
-    renew(level) {
+    renew() {
       const now = Date.now();
       const current = held() ?? auth.tokens;
       const leftMs = (held() ?? auth).expiresAt - now;
-      if (level < RESUME_LEVEL || !current || current.access === refused || now < pausedUntil || leftMs <= 0 || leftMs > RENEW_BEFORE_MS)
-        return;
+      if (!current || current.access === refused || now < pausedUntil || leftMs <= 0 || leftMs > RENEW_BEFORE_MS) return;
       pausedUntil = now + RENEW_PAUSE_MS;
       rpc({ room: NIL, service: 'resume', data: JSON.stringify({ token: current.access }) })
         .then((response) => {

@@ -1,4 +1,4 @@
-// Keeps `hello` within the frame limit of every server version, however many rooms the user is in. Pure.
+// Keeps `hello` within the server's frame limit, however many rooms the user is in. Pure.
 
 import { MESSAGE_BYTES_MAX } from './core-limits';
 import type { Gap, Hello, Ready, Resume } from './types';
@@ -6,7 +6,13 @@ import type { Gap, Hello, Ready, Resume } from './types';
 /** The longest prefix of `rooms` that fits. All fields are ASCII, so characters are bytes. */
 export function fitHello(hello: Hello, rooms: readonly Resume[]): Resume[] {
   let bytes = JSON.stringify({ hello: { ...hello, resume: [] } }).length;
-  return rooms.filter((room) => (bytes += JSON.stringify(room).length + 1) <= MESSAGE_BYTES_MAX);
+  const fitting: Resume[] = [];
+  for (const room of rooms) {
+    bytes += JSON.stringify(room).length + 1;
+    if (bytes > MESSAGE_BYTES_MAX) break;
+    fitting.push(room);
+  }
+  return fitting;
 }
 
 /** What was missed in rooms that `hello` left out, in the form in which the server reports a gap. */

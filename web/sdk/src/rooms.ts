@@ -11,7 +11,7 @@ import { logBudget, type LogBudget } from './log-budget';
 import { sharePending } from './retry';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
-import type { Event, HistoryQuery, Page, ReadCount, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
+import type { Event, HistoryQuery, OlderUnread, Page, ReadCount, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
 
 export interface Room {
   readonly state: RoomState;
@@ -24,6 +24,8 @@ export interface Room {
   readonly viewers: number;
   /** The seqs of the messages that `trackUnread` leaves out of the unread count. */
   readonly uncounted?: readonly number[];
+  /** The part of the unread count that lies before the messages that `uncounted` covers. */
+  readonly olderUnread?: OlderUnread;
 }
 
 export interface RoomsOptions {
@@ -184,8 +186,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     const page = await this.page({ room, limit: PAGE, ...query }, keep);
     const more = (query.after === undefined && page.from > 1) || (query.before === undefined && page.to < page.head);
     if (!more || page.events.filter(messageOf).length >= PAGE_MESSAGES_MIN) return;
-    // An older server refuses compact pages. Ordinary paging gets there too, more slowly.
-    const compact = await this.options.compactHistory?.(room, { limit: PAGE, ...query }).catch(() => undefined);
+    const compact = await this.options.compactHistory?.(room, { limit: PAGE, ...query });
     if (compact) this.merge(room, compact, mergeCompactPage, keep);
   }
 
@@ -273,6 +274,11 @@ export class Rooms extends Emitter<RoomsEvents> {
   /** Called by `trackUnread`. */
   setUncounted(room: RoomId, uncounted: readonly number[]): void {
     this.change(room, (was) => ({ ...was, uncounted }));
+  }
+
+  /** Called by `trackUnread`. */
+  setOlderUnread(room: RoomId, olderUnread: OlderUnread | undefined): void {
+    this.change(room, (was) => ({ ...was, olderUnread }));
   }
 
   setDraft(room: RoomId, text: string): void {

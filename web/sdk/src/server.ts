@@ -77,7 +77,7 @@ export interface ServerRoomFilter {
 export interface BatchOptions {
   /** The idempotency key of the whole batch. */
   key?: string;
-  /** Stops each room at its first refused message, so that a corrected repeat keeps the order. Set it for imports. */
+  /** Stops each room at its first refused message, so that a corrected repeat keeps the order. By default, only imports do. */
   ordered?: boolean;
 }
 
@@ -263,7 +263,7 @@ export class ServerClient {
   postBatch(messages: readonly BatchMessage[], options?: string | BatchOptions): Promise<BatchResults> {
     const { key, ordered }: BatchOptions = typeof options === 'string' ? { key: options } : (options ?? {});
     const retries = key || messages.every((message) => message.key) ? this.retries : 0;
-    return this.request('/v1/server/messages/batch', { method: 'POST', body: { messages, ordered: ordered || undefined }, key }, retries);
+    return this.request('/v1/server/messages/batch', { method: 'POST', body: { messages, ordered }, key }, retries);
   }
 
   /** Messages with their edits and reactions applied, oldest first. Without `before` and `after`, the newest ones. */

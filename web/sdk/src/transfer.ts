@@ -16,7 +16,10 @@ export interface ImportOptions {
   map?: Record<string, string>;
   dry_run?: boolean;
   fetch_files?: boolean;
+  /** Makes all new channels private. It takes precedence over `public`. */
   private?: boolean;
+  /** Makes new channels public if the export does not say who could read them, as with Discord and JSON Lines. */
+  public?: boolean;
   skip_bad?: boolean;
 }
 
@@ -31,8 +34,8 @@ export interface ImportedAuthor {
 }
 
 export interface ImportReport {
-  /** For `cancel`. Older servers omit it, and the other optional fields. */
-  id?: string;
+  /** For `cancel`. */
+  id: string;
   done: boolean;
   /** Why the import stopped. What it had imported stays, and a rerun continues. */
   error: string | null;
@@ -45,7 +48,7 @@ export interface ImportReport {
   /** Messages that an earlier import added. */
   existing: number;
   /** Those of them whose text this import corrected. */
-  repaired?: number;
+  repaired: number;
   reactions: number;
   pins: number;
   files: number;
@@ -56,9 +59,9 @@ export interface ImportReport {
   /** The reasons of `skipped` that mean a lost message, text or file. */
   losses?: string[];
   /** Counts by reason of what was imported but needs attention. */
-  warnings?: Record<string, number>;
+  warnings: Record<string, number>;
   /** The first example of each reason. */
-  examples?: Record<string, string>;
+  examples: Record<string, string>;
   authors: ImportedAuthor[];
 }
 

@@ -1,27 +1,45 @@
 // Leaves own, deleted, silent and imported messages out of unread counts. Live events name them; for missed events, the server does.
-// Both sources add to a set of seqs, so their order does not matter and nothing is counted twice.
+// Both sources add to a set of seqs, so their order does not matter and nothing is counted twice. The set covers the newest messages. Of
+// the older ones, the server names those that count.
 
 import { backoff } from './backoff';
 import type { Client } from './client';
 import type { RequestError } from './codes';
 import { messageOf } from './events';
+import { LIMITS } from './generated/types';
 import type { Room } from './rooms';
-import type { Event, RoomId, RoomState, UnreadCounts } from './types';
+import type { Event, RoomId, RoomState, UnreadCount, UnreadCounts } from './types';
 import { unreadOf } from './unread';
 
 /** Resumed events follow `ready` at once, and usually make the request unnecessary. */
 const FETCH_DELAY_MS = 250;
 const FETCHED_ROOMS_MAX = 200;
-const UNCOUNTED_MAX = 1_000;
-/** The protocol level from which servers have `/v1/me/unread`. */
-const COUNTS_LEVEL = 4;
+const UNCOUNTED_MAX = 2_000;
+/** The server names 1,000 seqs. Asking again at this many moves the oldest into `olderUnread` before the set drops them. */
+const UNCOUNTED_REFETCH = 1_500;
 
 const lastReadSeq = (state: RoomState): number => (state.unread_from == null ? state.read_seq : state.unread_from - 1);
 
-/** A room's unread count, as the server's `unread` has it. It leaves out own and deleted messages while `trackUnread` runs. */
-export function unreadCount({ state, log, uncounted = [] }: Room): number {
-  const count = unreadOf(state, log) - uncounted.filter((seq) => seq > lastReadSeq(state)).length;
-  return Math.max(count, state.unread_from == null ? 0 : 1);
+/** How many seqs of `uncounted` lie above both the read marker and `olderUnread`. */
+function uncountedAbove({ state, uncounted = [], olderUnread }: Room): number {
+  const after = Math.max(lastReadSeq(state), olderUnread?.through ?? 0);
+  return uncounted.filter((seq) => seq > after).length;
+}
+
+/** The count before `uncounted` is subtracted. */
+function grossCount({ state, log, olderUnread: older }: Room): number {
+  if (!older || lastReadSeq(state) > older.through) return unreadOf(state, log);
+  const olderCount = older.unread.filter((seq) => seq > lastReadSeq(state)).length;
+  return olderCount + Math.max(state.ordinal, log.ordinal) - older.ordinal;
+}
+
+/**
+ * A room's unread count, as the server's `unread` has it. It leaves out own, deleted, silent and imported messages while `trackUnread` runs.
+ * `LIMITS.UNREAD_MAX` means that many or more.
+ */
+export function unreadCount(room: Room): number {
+  const count = Math.min(grossCount(room) - uncountedAbove(room), LIMITS.UNREAD_MAX);
+  return Math.max(count, room.state.unread_from == null ? 0 : 1);
 }
 
 /**
@@ -32,7 +50,9 @@ export function unreadCount({ state, log, uncounted = [] }: Room): number {
 export function trackUnread(client: Client, { timeline = false }: { timeline?: boolean } = {}): () => void {
   const { rooms } = client;
   /** By room, the seqs in `(after, head]` whose own and deleted messages are known or requested. */
-  const covered = new Map<RoomId, { after: number; head: number }>();
+  const covered = new Map<RoomId, { after: number; head: number; mark?: RoomState['unread_from'] }>();
+  /** The rooms whose last count from the server stopped at the cap, so that it says nothing about older messages. */
+  const capped = new Set<RoomId>();
   const changed = new Set<RoomId>();
   let timer: ReturnType<typeof setTimeout> | undefined;
   let failures = 0;
@@ -46,7 +66,11 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
 
   function onChange(id: RoomId): void {
     const room = rooms.all.get(id);
-    if (!room) return void covered.delete(id);
+    if (!room) {
+      covered.delete(id);
+      capped.delete(id);
+      return;
+    }
     if (unreadOf(room.state, room.log) === 0) return void covered.set(id, { after: room.state.read_seq, head: room.state.head });
     changed.add(id);
     timer ??= setTimeout(fetchMissing, failures ? backoff(failures, Math.random()) + FETCH_DELAY_MS : FETCH_DELAY_MS);
@@ -59,7 +83,17 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
     const message = messageOf(event);
     const isThreadOnly = message?.thread && !message.thread.broadcast && rooms.all.get(room)?.state.kind !== 'direct';
     if (message && (user === rooms.me || message.origin || message.silent || (timeline && isThreadOnly))) add(room, [seq]);
-    else if (typeof body !== 'string' && 'delete' in body) add(room, [body.delete.target]);
+    if (typeof body === 'string') return;
+    if ('delete' in body) onDelete(room, body.delete.target);
+    else if ('history_dropped' in body) covered.delete(room);
+  }
+
+  function onDelete(id: RoomId, target: number): void {
+    add(id, [target]);
+    const older = rooms.all.get(id)?.olderUnread;
+    if (older?.unread.includes(target)) rooms.setOlderUnread(id, { ...older, unread: older.unread.filter((seq) => seq !== target) });
+    const room = rooms.all.get(id);
+    if (room && capped.has(id) && unreadCount(room) < LIMITS.UNREAD_MAX) covered.delete(id);
   }
 
   /** Returns whether the room lacks events, and marks them as requested. */
@@ -67,38 +101,63 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
     const room = rooms.all.get(id);
     if (!room || unreadOf(room.state, room.log) === 0) return false;
     const [range, after, head] = [covered.get(id), lastReadSeq(room.state), Math.max(room.state.head, room.log.head)];
-    if (range && range.after <= after && range.head >= head) return false;
-    covered.set(id, { after, head });
+    const mark = room.state.unread_from;
+    // The server supplies the ordinal at a new mark.
+    const isCovered = range && range.after <= after && range.head >= head && (mark == null || mark === range.mark);
+    if (isCovered && uncountedAbove(room) < UNCOUNTED_REFETCH) return false;
+    covered.set(id, { after, head, mark });
     return true;
   }
 
-  async function fetchCounts(ofTimeline: boolean): Promise<UnreadCounts> {
-    try {
-      return await client.auth.ask('/v1/me/unread', { query: { limit: FETCHED_ROOMS_MAX, timeline: ofTimeline ? 'true' : undefined } });
-    } catch (error) {
-      // Servers before 0.4 refuse the parameter.
-      if (ofTimeline && (error as Partial<RequestError>).code === 'bad_request') return fetchCounts(false);
-      throw error;
-    }
+  function apply({ room, unread, uncounted, older }: UnreadCount): void {
+    if (unread >= LIMITS.UNREAD_MAX) capped.add(room);
+    else capped.delete(room);
+    const known = rooms.all.get(room);
+    // A deletion may have overtaken the response.
+    const current = older && { ...older, unread: older.unread.filter((seq) => !known?.uncounted?.includes(seq)) };
+    if (current || known?.olderUnread) rooms.setOlderUnread(room, current);
+    add(room, uncounted);
+  }
+
+  /** Returns the rooms whose count is partial. */
+  async function fetchCounts(wanted: readonly RoomId[]): Promise<RoomId[]> {
+    const partial: RoomId[] = [];
+    const remaining = new Set(wanted);
+    let cursor: string | undefined;
+    do {
+      const query = { limit: FETCHED_ROOMS_MAX, timeline: timeline ? 'true' : undefined, cursor };
+      const page: UnreadCounts = await client.auth.ask('/v1/me/unread', { query });
+      for (const count of page.rooms) {
+        apply(count);
+        remaining.delete(count.room);
+        if (count.partial) partial.push(count.room);
+      }
+      cursor = isStopped || remaining.size === 0 ? undefined : page.cursor;
+    } while (cursor);
+    return partial;
+  }
+
+  function retry(ids: readonly RoomId[]): void {
+    if (isStopped) return;
+    failures++;
+    for (const id of ids) covered.delete(id);
+    ids.forEach(onChange);
   }
 
   function fetchMissing(): void {
     timer = undefined;
     // The next `ready` changes every room, which starts the timer again.
-    if (client.connection.state !== 'open' || (client.ready?.level ?? 0) < COUNTS_LEVEL) return;
+    if (client.connection.state !== 'open') return;
     const missing = [...changed].filter(claimMissing);
     changed.clear();
     if (missing.length === 0) return;
-    fetchCounts(timeline).then(
-      (counts) => {
-        failures = 0;
-        for (const { room, uncounted } of counts.rooms) add(room, uncounted);
+    fetchCounts(missing).then(
+      (partial) => {
+        if (partial.length > 0) retry(partial);
+        else failures = 0;
       },
       (error: Partial<RequestError>) => {
-        if (isStopped || !error.temporary) return;
-        failures++;
-        for (const id of missing) covered.delete(id);
-        missing.forEach(onChange);
+        if (error.temporary) retry(missing);
       },
     );
   }

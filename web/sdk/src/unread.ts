@@ -41,7 +41,7 @@ export function advance(state: RoomState, event: Event, me: UserId): RoomState {
     else if (state.mentions) next.mentions = others;
   };
   if ('message' in body) setMention(event.seq, !body.message.origin && !body.message.silent && mentionsUser(body.message.text, me));
-  if ('edit' in body) setMention(body.edit.target, mentionsUser(body.edit.text, me));
+  if ('edit' in body) setMention(body.edit.target, !body.edit.silent && mentionsUser(body.edit.text, me));
   if ('delete' in body) setMention(body.delete.target, false);
   return next;
 }

@@ -19,23 +19,23 @@ function createClient(channel?: Channel) {
   vi.spyOn(client.auth, 'access').mockResolvedValue('token');
   clients.push(client);
   const receive = (frame: unknown) => socket.onmessage!({ data: JSON.stringify(frame) } as never);
-  const connect = async (level = 4) => {
+  const connect = async () => {
     client.connection.stop();
     socket.onopen = null;
     client.connection.start();
     await vi.waitFor(() => socket.onopen!({} as never), { interval: 1 });
     const limits = { requests_in_flight_max: 16 };
-    receive({ ready: { level, user: user(0), installation: 'i', heartbeat_ms: 60_000, limits, rooms: [state] } });
+    receive({ ready: { level: 6, user: user(0), installation: 'i', heartbeat_ms: 60_000, limits, rooms: [state] } });
   };
   return { client, shows, receive, connect, room: () => client.rooms.all.get(ROOM)! };
 }
 
-test('`show` is sent after each ready, only to a level 4 node, and only once it was called', async () => {
+test('`show` is sent after each ready, but only once it was called', async () => {
   const { client, shows, connect } = createClient();
   await connect();
-  await connect(3);
-  client.show(['a']);
   expect(shows).toEqual([]);
+  client.connection.stop();
+  client.show(['a']);
   await connect();
   client.show(Array.from({ length: 40 }, (_, n) => String(n)));
   await connect();

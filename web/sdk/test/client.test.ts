@@ -2,6 +2,7 @@
 
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { Client, contiguousSeq, EMPTY_LOG, LIMITS, marksOf, mergePage, standing, uuidv7, type Event, type RoomState } from '../src';
+import { chatMessageOf } from '../src/chat-message';
 import { asKept, foldOf } from '../src/fold';
 import { journal, page, ROOM, user } from './world';
 
@@ -139,4 +140,10 @@ test.each([
   for (const { id } of markers()) receive({ error: { id, code: 'unavailable', message: 'unavailable' } });
   await vi.advanceTimersByTimeAsync(2_000);
   expect(markers().map(({ seq }) => seq)).toEqual(expected);
+});
+
+test('an imported message has its original time as `at`, and the time of its import as `storedAt`', () => {
+  const event = { seq: 2, at: 2_000, body: { message: { text: 'old', origin: { at: 1_000 } } } } as Event;
+  expect(chatMessageOf(event)).toMatchObject({ at: 1_000, storedAt: 2_000, imported: true });
+  expect(chatMessageOf({ ...event, body: { message: { text: 'new' } } })).toMatchObject({ at: 2_000, storedAt: 2_000 });
 });

@@ -79,9 +79,9 @@ test('a cached message gets an edit that lies in a gap', async () => {
   expect(marksOf(log(), 2).edits.map(({ seq }) => seq)).toEqual([3]);
 });
 
-test('without compact pages, ordinary paging evicts reactions before messages', async () => {
-  const { rooms, log } = open(LOG_EVENTS_MAX, () => Promise.reject(new Error('bad request')));
-  await rooms.loadMessages(ROOM, { after: LOG_EVENTS_MAX });
+test('ordinary paging evicts reactions before messages', async () => {
+  const { rooms, log } = open(LOG_EVENTS_MAX, () => Promise.reject(new Error('not requested')));
+  await rooms.load(ROOM, { after: LOG_EVENTS_MAX });
   expect(eventAt(log(), 2)).toBe(noisy[1]);
   expect(log().spans[0]!.events.length).toBeLessThan(LOG_EVENTS_MAX);
 });

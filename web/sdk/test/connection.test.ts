@@ -70,7 +70,7 @@ class Cluster {
 
   ready() {
     const head = this.log.length;
-    return { level: 1, user: ME, login: 'l', device: DEVICE, installation: 'i', now: 0, heartbeat_ms: 25_000, limits: { requests_in_flight_max: 16, watch_max: 200 }, nodes: this.named, rooms: [{ room: ROOM, kind: 'group', settings: {}, role: 'member', head, ordinal: head, at: 0, read_seq: 0, read_ordinal: 0, members: 2 }] } as never;
+    return { level: LEVEL, user: ME, login: 'l', device: DEVICE, installation: 'i', now: 0, heartbeat_ms: 25_000, limits: { requests_in_flight_max: 16, watch_max: 200 }, nodes: this.named, rooms: [{ room: ROOM, kind: 'group', settings: {}, role: 'member', head, ordinal: head, at: 0, read_seq: 0, read_ordinal: 0, members: 2 }] } as never;
   }
 
   post(by: string, cmid: string, text: string): Event {

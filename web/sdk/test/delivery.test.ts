@@ -21,7 +21,9 @@ test('`message` has flat messages, and an unknown event only advances the positi
   const event = server.append('a', { message: { text: 'hi', reply: 1 } });
   server.broadcast('a', { event });
   await advance(1_000);
-  expect(messages).toEqual([{ room: 'a', seq: 3, ordinal: 1, at: event.at, user: OTHER, cmid: '', text: 'hi', reply: 1 }]);
+  expect(messages).toEqual([
+    { room: 'a', seq: 3, ordinal: 1, at: event.at, storedAt: event.at, user: OTHER, cmid: '', text: 'hi', reply: 1 },
+  ]);
   expect(client.positions).toEqual({ installation: 'first', rooms: { a: 3 } });
 });
 

@@ -62,6 +62,7 @@ export class FakePage {
     server: FakeServer,
     readonly browser: FakeBrowser = new FakeBrowser(),
     persist: boolean = true,
+    base: string = 'http://server',
   ) {
     const open = (): WebSocket => {
       const socket = server.open() as unknown as FakeSocket;
@@ -71,7 +72,7 @@ export class FakePage {
       if (!browser.isOnline) setTimeout(() => socket.end(1006), 1);
       return socket as unknown as WebSocket;
     };
-    this.client = this.run(() => newClient(server, { open }));
+    this.client = this.run(() => newClient(server, { open, base }));
     const state = new PageState(this.client);
     this.drafts = state.drafts;
     if (persist) this.run(() => state.persist());

@@ -32,6 +32,8 @@ export class FakeSocket {
   readyState = 1;
   /** Set by an accepted `hello`. */
   subscribed = false;
+  /** Whether the URL asks for a level at which viewers get totals. */
+  hasTotals = true;
   /** Rooms whose live events are paused. */
   readonly behind = new Set<string>();
   private readonly server: FakeServer;
@@ -74,7 +76,7 @@ export class FakeServer {
   /** The server's clock differs from the client's by this much. */
   clockOffset = 7_200_000;
   pageSize = 200;
-  level = 4;
+  level = 6;
   readonly rooms = new Map<string, { events: Event[]; role: Role | null }>();
   readonly requests: Record<string, Request>[] = [];
   readonly drafts = new Map<string, string>();
@@ -84,8 +86,9 @@ export class FakeServer {
   /** Returns an error code to refuse the request. */
   refuse: (name: string, request: Request) => string | undefined = () => undefined;
 
-  readonly open = (): WebSocket => {
+  readonly open = (url: string = ''): WebSocket => {
     const socket = new FakeSocket(this);
+    socket.hasTotals = !url.includes('level=4');
     this.sockets = [...this.sockets.filter(({ readyState }) => readyState === 1), socket];
     return socket as unknown as WebSocket;
   };
@@ -200,7 +203,11 @@ export class FakeServer {
   private onSubscribe(socket: FakeSocket, { room, after }: Request): void {
     const [{ installation }, authors] = [this, [ME, OTHER].map((user) => ({ user, name: user }))];
     const start = after === undefined ? 'recent' : 'skipped';
-    socket.push({ subscribed: { ...this.page({ room }), start, installation, authors, heartbeat_ms: 30_000 } });
+    const page = this.page({ room });
+    const first = { ...page, start, installation, authors, heartbeat_ms: 30_000 };
+    const messages = page.events.filter(({ body }) => typeof body !== 'string' && 'message' in body).map((event) => ({ event }));
+    const snapshot = { ...first, events: [], messages, options: {}, pins: [], totals_from: 1, totals: [] };
+    socket.push(socket.hasTotals ? { snapshot } : { subscribed: first });
   }
 
   private onHello(socket: FakeSocket, { token, resume = [] }: Request): void {

@@ -60,7 +60,7 @@ test('the client sends what the load harness sends', async () => {
     await advance(0);
     const rooms = ROOMS.map((room, index) => stateOf(room, markers[index]!));
     const limits = { requests_in_flight_max: 16 };
-    socket.receive({ ready: { level: 5, user: ME, installation: 'first', now: Date.now(), heartbeat_ms: 600_000, limits, rooms } });
+    socket.receive({ ready: { level: 6, user: ME, installation: 'first', now: Date.now(), heartbeat_ms: 600_000, limits, rooms } });
   };
   client.start();
   await connect([0, 0]);

@@ -1,7 +1,7 @@
 // Unread counts without own and deleted messages, and a user in very many rooms.
 
 import { beforeEach, expect, test, vi } from 'vitest';
-import { trackUnread, unreadCount, type Client } from '../src';
+import { LIMITS, trackUnread, unreadCount, type Client } from '../src';
 import { advance, listen, newClient, range } from './fake-client';
 import { FakeServer, ME, OTHER } from './fake-server';
 
@@ -52,14 +52,62 @@ test('the server names the uncounted messages that the client missed, also after
   expect([countOf(client), fetch.mock.calls.length]).toEqual([2, 2]);
 });
 
-test('a timeline count leaves out thread replies, and falls back to the plain count of an older server', async () => {
+test('a timeline count leaves out thread replies', async () => {
   server.append('a', { message: { text: 'own' } }, ME);
   const { client, fetch } = await tracked(true);
-  fetch.mockResolvedValueOnce(Response.json({ code: 'bad_request' }, { status: 400 })).mockResolvedValueOnce(counts([2]));
+  fetch.mockResolvedValueOnce(counts([2]));
   await advance(1_000);
-  expect(fetch.mock.calls.map((call: unknown[]) => String(call[0]).includes('timeline=true'))).toEqual([true, false]);
+  expect(fetch.mock.calls.map((call: unknown[]) => String(call[0]).includes('timeline=true'))).toEqual([true]);
   for (const broadcast of [false, true, false]) await publish({ message: { text: 'reply', thread: { root: 2, broadcast } } }, OTHER);
   expect(countOf(client)).toBe(1);
+});
+
+test('a count stops at its cap, and is exact again below it', async () => {
+  for (const _ of range(1, 1_005)) server.append('a', { message: { text: 'hello' } }, OTHER);
+  const { client, fetch } = await tracked();
+  const older = { through: 6, ordinal: 5, unread: [] };
+  fetch.mockImplementation(async () => Response.json({ rooms: [{ room: 'a', unread: 1_000, uncounted: [], older }] }));
+  await advance(1_000);
+  await publish({ message: { text: 'hello' } }, OTHER);
+  expect(countOf(client)).toBe(LIMITS.UNREAD_MAX);
+  client.read('a', 8, 7);
+  await advance(1_000);
+  expect([countOf(client), fetch.mock.calls.length]).toEqual([999, 1]);
+});
+
+test('the server sums up uncounted messages before the client forgets them', async () => {
+  const { client, fetch } = await tracked();
+  await advance(1_000);
+  for (const batch of range(1, 5)) {
+    for (const _ of range(1, 500)) server.broadcast('a', { event: server.append('a', { message: { text: '', silent: true } }, OTHER) });
+    const through = batch * 500 - 999;
+    const count = {
+      room: 'a',
+      unread: 0,
+      uncounted: range(through + 1, through + 1_000),
+      older: { through, ordinal: through - 1, unread: [] },
+    };
+    fetch.mockImplementation(async () => Response.json({ rooms: [count] }));
+    await advance(2_000);
+    expect(countOf(client)).toBe(0);
+  }
+});
+
+test('a partial count is requested again', async () => {
+  for (const user of [OTHER, ME]) server.append('a', { message: { text: 'hello' } }, user);
+  const { client, fetch } = await tracked();
+  const partial = { room: 'a', unread: 0, uncounted: [3], older: { through: 2, ordinal: 1, unread: [] }, partial: true };
+  fetch.mockResolvedValueOnce(Response.json({ rooms: [partial] })).mockResolvedValueOnce(counts([3]));
+  await advance(10_000);
+  expect([countOf(client), fetch.mock.calls.length]).toEqual([1, 2]);
+});
+
+test('a room beyond the first page of counts gets its count too', async () => {
+  server.append('a', { message: { text: 'own' } }, ME);
+  const { client, fetch } = await tracked();
+  fetch.mockResolvedValueOnce(Response.json({ rooms: [], cursor: 'next' })).mockResolvedValueOnce(counts([2]));
+  await advance(1_000);
+  expect(countOf(client)).toBe(0);
 });
 
 test('a room that is marked as unread counts at least one message', async () => {

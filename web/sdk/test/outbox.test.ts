@@ -4,7 +4,6 @@ import { expect, test, vi } from 'vitest';
 import { RequestError } from '../src/codes';
 import { MemoryOutbox, Outbox } from '../src/outbox';
 import type { Act, Done, Order } from '../src/types';
-import { withdraw } from '../src/withdraw';
 import { ROOM } from './world';
 
 type Sent = { order: Omit<Order, 'id'>; act: Act; answer: (done: Partial<Done>) => void; refuse: (code: string) => void };
@@ -171,8 +170,19 @@ test('a request without an answer cannot be withdrawn, and a refused one can', a
   outbox.setOnline(true);
   const { cmid } = await outbox.add(ROOM, { post: { text: 'a' } });
   await until(() => sent.length === 1);
-  expect(await withdraw(outbox, cmid)).toBe(false);
+  expect(await outbox.withdraw(cmid)).toBe(false);
   sent[0]!.refuse('forbidden');
   await until(() => outbox.entries[0]?.state === 'failed');
-  expect([await withdraw(outbox, cmid), outbox.entries]).toEqual([true, []]);
+  expect([await outbox.withdraw(cmid), outbox.entries]).toEqual([true, []]);
+});
+
+test("a repeat keeps the caller's cmid and head, is added once, and cannot be withdrawn", async () => {
+  const { outbox, sent, store } = world();
+  const repeat = { cmid: 'stored by the caller', after: 3 };
+  await outbox.add(ROOM, { post: { text: 'a' } }, repeat);
+  await world(store).outbox.add(ROOM, { post: { text: 'again' } }, repeat);
+  expect([await outbox.withdraw(repeat.cmid), await store.load()]).toMatchObject([false, [{ act: { post: { text: 'a' } } }]]);
+  outbox.setOnline(true);
+  await until(() => sent.length === 1);
+  expect(sent[0]!.order).toEqual({ ...repeat, room: ROOM });
 });

@@ -115,7 +115,7 @@ export class FakeServer {
     if (!hello) return;
     const limits = { requests_in_flight_max: 16, watch_max: LIMITS.WATCH_MAX };
     const rooms = [...this.journals.keys()].map((room) => this.state(room));
-    this.push({ ready: { level: 4, user: ME, installation: 'i', now: Date.now(), heartbeat_ms: 60_000, limits, rooms } });
+    this.push({ ready: { level: 6, user: ME, installation: 'i', now: Date.now(), heartbeat_ms: 60_000, limits, rooms } });
   }
 }
 

@@ -31,12 +31,6 @@ test('each read gets its own result, and one with another error than 404 is repe
   expect(requested).toEqual(['/v1/batch', '/v1/files/429']);
 });
 
-test('a server without batches gets single requests', async () => {
-  const { requested, file } = setUp(404);
-  await Promise.all([200, 200].map(file));
-  expect(requested).toEqual(['/v1/batch', '/v1/files/200', '/v1/files/200']);
-});
-
 test('a batch that an overloaded server refuses is not repeated as single requests', async () => {
   const { requested, file } = setUp(429, 'rate_limited');
   const refused = { reason: { code: 'rate_limited' } };

@@ -14,8 +14,6 @@ const LOAD_MS = 4_000;
 
 /** Lists only the resumed rooms in `ready`. */
 class ShorteningServer extends FakeServer {
-  override level = 6;
-
   override handle(socket: FakeSocket, frame: Parameters<FakeServer['handle']>[1]): void {
     const known = this.rooms.get(ROOM)!;
     const { role } = known;

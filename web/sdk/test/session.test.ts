@@ -115,7 +115,7 @@ test('a client that is stopped by its `ready` listener stays stopped', async () 
   expect([client.connection.state, server.all('hello').length]).toEqual(['idle', 1]);
 });
 
-test('watches and a status can be set offline, and survive reconnects until the status is saved', async () => {
+test('watches and a status can be set offline, and the watches survive reconnects', async () => {
   const client = newClient(server);
   client.watch(['ann']);
   client.presence('busy');
@@ -127,7 +127,7 @@ test('watches and a status can be set offline, and survive reconnects until the 
   }
   await advance(1_000);
   expect(server.all('watch')).toMatchObject([{ users: ['ann'] }, { users: ['ann'] }, { users: ['ann'] }]);
-  expect(server.all('presence')).toMatchObject([{ status: 'busy' }, { status: 'busy' }]);
+  expect(server.all('presence')).toMatchObject([{ status: 'busy' }]);
 });
 
 test('a watch that is refused for now is sent again, unless it was replaced', async () => {

@@ -121,3 +121,55 @@ test('a refresh in flight does not keep the login alive', async () => {
   await advance(0);
   expect([signedOut, auth.tokens, stored]).toEqual([['ann'], null, null]);
 });
+
+function withStorage(): Map<string, string> {
+  const items = new Map<string, string>();
+  const localStorage = {
+    getItem: (key: string) => items.get(key) ?? null,
+    setItem: items.set.bind(items),
+    removeItem: items.delete.bind(items),
+  };
+  vi.stubGlobal('window', { localStorage });
+  return items;
+}
+
+test('a failed `logOut` is repeated until the server has it', async () => {
+  const { auth } = await signedIn();
+  isOffline = true;
+  await auth.logOut();
+  await advance(60_000);
+  expect([signedOut, auth.pendingSignOut.exists]).toEqual([[], true]);
+  isOffline = false;
+  await advance(15_000);
+  expect([signedOut, auth.pendingSignOut.exists]).toEqual([['ann'], false]);
+});
+
+test.each(['by itself', 'before a sign-in'])('the next page finishes a failed `logOut` %s', async (when) => {
+  const items = withStorage();
+  vi.stubGlobal('location', new URL('http://server'));
+  const open = (base = 'http://server') => newClient(new FakeServer(), { base, getToken: undefined }).auth;
+  cookie = 'ann';
+  isOffline = true;
+  await open().logOut();
+  vi.clearAllTimers();
+  expect(open('http://other').pendingSignOut.exists).toBe(false);
+  await expect(open().refresh()).rejects.toMatchObject({ code: 'offline' });
+  vi.clearAllTimers();
+  isOffline = false;
+  const auth = open();
+  await (when === 'by itself' ? advance(0) : auth.logIn('ben', 'password'));
+  expect([signedOut, [...items.keys()]]).toEqual([['ann'], ['hubbub.device']]);
+});
+
+test.each([true, false])("a failed `logOut` never ends the next user's login (had a token: %s)", async (hadToken) => {
+  withStorage();
+  const { auth } = hadToken ? await signedIn() : newClient(new FakeServer(), { getToken: () => 'ann' });
+  isOffline = true;
+  await auth.logOut();
+  vi.clearAllTimers();
+  valid.clear();
+  isOffline = false;
+  const next = newClient(new FakeServer(), { getToken: () => 'ben' }).auth;
+  await next.access();
+  expect([signedOut, next.pendingSignOut.exists]).toEqual([[], false]);
+});

@@ -94,28 +94,7 @@ describe.each([
     expect(remove).toHaveBeenCalledTimes(4);
   });
 
-  test('sends heartbeats although a timer that has fired four times is suspended, as in a hidden tab', async () => {
-    const ticker: Ticker = {
-      every(ms, tick) {
-        let count = 0;
-        const timer = setInterval(() => ++count < 5 && tick(), ms);
-        return () => clearInterval(timer);
-      },
-    };
-    start({ ticker });
-    for (let round = 0; round < 10; round++) {
-      const before = server.requests.length;
-      await advance(30_000);
-      expect(server.requests.length).toBeGreaterThan(before);
-    }
-    expect(hellos()).toHaveLength(1);
-  });
-
-  describe('with a server that sends heartbeats', () => {
-    beforeEach(() => {
-      server.level = 5;
-    });
-
+  describe('heartbeats', () => {
     test.each<[string, Options]>([
       ['with timers', {}],
       ['without timers', { ticker: { every: () => () => undefined } }],
@@ -143,18 +122,6 @@ describe.each([
       start();
       await advance(120_000);
       expect([server.all('ping').length, hellos().length]).toEqual([2, 1]);
-    });
-
-    test('learns of them from the first one, and pings again on an older node', async () => {
-      server.level = 4;
-      start();
-      await advance(1_000);
-      server.sockets[0]!.push({ heartbeat: {} });
-      await advance(45_000);
-      expect(server.all('ping')).toHaveLength(0);
-      server.disconnect();
-      await advance(30_000);
-      expect(server.all('ping')).toHaveLength(1);
     });
   });
 
@@ -272,9 +239,8 @@ describe.each([
     await stored;
   });
 
-  describe('with a server that issues resume tokens', () => {
+  describe('resume tokens', () => {
     async function idle() {
-      server.level = 5;
       const getToken = vi.fn(() => accessToken());
       const started = start({ getToken });
       await advance(3_600_000);
@@ -312,10 +278,13 @@ describe.each([
     });
   });
 
-  test('asks an older server for no resume token', async () => {
-    start();
-    await advance(1_200_000);
-    expect(server.all('rpc')).toEqual([]);
+  test('refuses a server that is too old, once', async () => {
+    server.level = 5;
+    const { errors, states } = start({ urls: URLS });
+    await advance(600_000);
+    expect(errors).toMatchObject([{ code: 'protocol_error', message: 'the server is too old; upgrade it to 0.6.0 or later' }]);
+    expect(hellos()).toHaveLength(1);
+    expect(states).toEqual(['connecting', expect.stringMatching(/stopped|refused/)]);
   });
 
   test("exchanges the application's JWT, for the device that the browser has stored", async () => {
@@ -331,6 +300,23 @@ describe.each([
   });
 });
 
+test('a viewer that gets no heartbeats pings although a timer that has fired four times is suspended, as in a hidden tab', async () => {
+  const ticker: Ticker = {
+    every(ms, tick) {
+      let count = 0;
+      const timer = setInterval(() => ++count < 5 && tick(), ms);
+      return () => clearInterval(timer);
+    },
+  };
+  startViewer({ ticker, reactions: 'events' });
+  for (let round = 0; round < 10; round++) {
+    const before = server.requests.length;
+    await advance(30_000);
+    expect(server.requests.length).toBeGreaterThan(before);
+  }
+  expect(hellos()).toHaveLength(1);
+});
+
 test('a request that is made during a move gets its response from the next node', async () => {
   const { client } = await listen(server);
   server.sockets[0]!.push({ reconnect: { delay_ms: 60_000 } });
@@ -341,9 +327,10 @@ test('a request that is made during a move gets its response from the next node'
 });
 
 test('a resume token is not used after a sign-out', async () => {
-  server.level = 5;
   const { client } = await listen(server);
   await advance(1_200_000);
+  // No token is used while a sign-out is pending.
+  vi.stubGlobal('fetch', async () => new Response(null, { status: 204 }));
   await client.auth.logOut();
   server.disconnect();
   await advance(1_000);

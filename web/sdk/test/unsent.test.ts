@@ -24,7 +24,7 @@ const posted = (): string[] => server.eventsOf(ROOM).flatMap((event) => messageO
 const draftOf = (page: FakePage, key: string = ROOM): string => page.run(({ drafts }) => drafts.get(key));
 const write = (page: FakePage, text: string, key: string = ROOM): void => page.run(({ drafts }) => drafts.set(key, text));
 const post = (page: FakePage, text: string): void => void page.run(({ client }) => client.post(ROOM, text));
-const storedKeys = ({ browser }: FakePage): string[] => Object.keys(browser.items).filter((key) => key.includes('/'));
+const storedKeys = ({ browser }: FakePage): string[] => Object.keys(browser.items).filter((key) => key.includes('.unsent/'));
 
 async function open(browser?: FakeBrowser): Promise<FakePage> {
   const page = new FakePage(server, browser);
@@ -158,26 +158,6 @@ test('a draft whose broadcast was lost is merged instead of overwritten', async 
   expect([draftOf(page), server.drafts.get(ROOM), storedKeys(page)]).toEqual(['phone\nlaptop', 'phone\nlaptop', []]);
 });
 
-test('a server without conditional writes gets the draft unconditionally', async () => {
-  server.refuse = (_, { service }) => (service === 'draft' ? 'not_found' : undefined);
-  const page = await open();
-  write(page, 'hello');
-  await settle();
-  expect([server.drafts.get(ROOM), storedKeys(page)]).toEqual(['hello', []]);
-});
-
-test('a cleared draft stays cleared if a server without conditional writes refuses the uploads out of order', async () => {
-  server.refuse = (_, { service }) => (service === 'draft' ? 'not_found' : undefined);
-  const page = await open();
-  const handle = server.handle.bind(server);
-  server.handle = (socket, frame) => void setTimeout(() => handle(socket, frame), frame.rpc?.data?.includes('hello') ? 50 : 0);
-  write(page, 'hello');
-  await advance(1_001);
-  write(page, '');
-  await settle();
-  expect([draftOf(page), server.drafts.get(ROOM)]).toEqual(['', '']);
-});
-
 test('a draft is cleared on the server even if its upload was reported as failed', async () => {
   const page = await open();
   server.refuse = () => 'unavailable';
@@ -259,6 +239,31 @@ test.each(['a sign-out', "another user's sign-in"])('%s erases unsent text', asy
   server.user = ME;
   page = await reload(page);
   expect([posted(), draftOf(page), storedKeys(page)]).toEqual([[], '', []]);
+});
+
+test('users of another server on the same origin erase nothing', async () => {
+  const page = await withUnsentText();
+  page.close();
+  page.browser.isOnline = true;
+  const elsewhere = new FakeServer();
+  elsewhere.user = OTHER;
+  const other = new FakePage(elsewhere, page.browser, true, 'http://elsewhere');
+  await settle();
+  void other.run(({ client }) => client.auth.logOut());
+  await settle();
+  const next = await open(page.browser);
+  expect([posted(), draftOf(next), draftOf(next, EDIT)]).toEqual([['queued'], 'draft', 'edit']);
+});
+
+test.each([true, false])('text that 0.6.0 stored opens, and a sign-out erases it (own: %s)', async (isOwn) => {
+  const browser = new FakeBrowser();
+  const user = isOwn ? ME : OTHER;
+  browser.items.setItem('hubbub-chat.unsent', user);
+  browser.items.setItem(`hubbub-chat.unsent/${user}/${EDIT}`, '{"text":"edit","replaces":[]}');
+  const page = await open(browser);
+  expect([draftOf(page, EDIT), storedKeys(page).length]).toEqual([isOwn ? 'edit' : '', 1]);
+  void page.run(({ client }) => client.auth.logOut());
+  expect(storedKeys(page)).toEqual([]);
 });
 
 test.each([true, false])('a client that reconnects as another user drops its drafts (persist: %s)', async (persist) => {

@@ -1,4 +1,4 @@
-// `RoomViewer` against scripted sockets at protocol level 5: snapshots, totals, pins, gaps, signals and waiting.
+// `RoomViewer` against scripted sockets, with `reactions: 'totals'`: snapshots, totals, pins, gaps, signals and waiting.
 
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { SYSTEM_USER } from '../src/events';
@@ -15,7 +15,7 @@ const event = (seq: number, body: unknown = { message: { text: `text ${seq}` } }
 const entries = (from: number, to: number) => range(from, to).map((seq) => ({ event: event(seq) }));
 const likes = (seq: number, count: number, emoji: string = '👍') => ({ seq, counts: [{ emoji, count }] });
 const totals = (from: number, to: number, ...changed: object[]) => ({ reaction_totals: { room: ROOM, from, to, totals: changed } });
-const ready = { ready: { level: 5, user: ME, heartbeat_ms: 20_000 } };
+const ready = { ready: { level: 6, user: ME, heartbeat_ms: 20_000 } };
 const common = { room: ROOM, installation: 'i', heartbeat_ms: 20_000, access: { viewers: 'anyone' }, authors: [], events: [] };
 
 function snapshot(start: string, from: number, head: number, more: object = {}) {
@@ -59,7 +59,6 @@ const like = (seq: number, target: number, who: number, on: boolean = true) => (
   ...event(seq, { react: { target, emoji: '👍', on } }),
   user: user(who),
 });
-const resumed = (head: number) => ({ subscribed: { ...common, start: 'resumed', from: head + 1, head, marks: [] } });
 const compactPage = (from: number, to: number, head: number, marks: Event[]) => ({
   from,
   to,
@@ -178,14 +177,12 @@ test('an own reaction shows before its total, and is removed in the spelling tha
   expect([socket().all('react').at(-1)!.emoji, reactions(10)[0]!.own]).toEqual(['❤', false]);
 });
 
-test('on an older node, the viewer pings and the totals continue', async () => {
-  const { viewer, socket, receive, reactions } = await live(signedIn, { totals: [likes(10, 600)] });
-  socket().onclose!({ code: 1006 });
-  await elapse(5_000);
-  receive({ ready: { ...ready.ready, level: 4 } }, resumed(12), { event: like(13, 10, 4) });
-  expect([reactions(10)[0]!.count, viewer.roomOptions]).toEqual([601, null]);
-  await elapse(20_000);
-  expect(socket().all('ping')).not.toEqual([]);
+test('an anonymous viewer refuses a server that has no totals', async () => {
+  const { viewer, receive } = await start();
+  const errors: Error[] = [];
+  viewer.on('error', (error) => errors.push(error));
+  receive({ subscribed: { ...common, ...compactPage(10, 12, 12, []), start: 'recent' } });
+  expect([viewer.state, errors, vi.getTimerCount()]).toMatchObject(['refused', [{ code: 'protocol_error' }], 0]);
 });
 
 test('without the option, the viewer names every user, and loads the reactions that its first frame omits', async () => {

@@ -33,7 +33,7 @@ const subscribed = (start: string, from: number, head: number, more: object = {}
     ...more,
   },
 });
-const ready = (level = 4) => ({ ready: { level, user: user(1) } });
+const ready = (level = 6) => ({ ready: { level, user: user(1) } });
 
 async function start(options: Partial<RoomViewerOptions> = {}) {
   const sockets: Socket[] = [];
@@ -201,7 +201,7 @@ test.each([
   [{ error: { id: 1, code: 'forbidden' } }, 'banned'],
   [{ error: { id: 1, code: 'token_expired' } }, 'expired'],
   [{ error: { id: 0, code: 'bad_request' } }, 'refused'],
-  [ready(3), 'refused'],
+  [ready(5), 'refused'],
 ])('%j is final: %s', async (frame, state) => {
   const { viewer, socket } = await start({ url: 'http://a' });
   socket().receive(frame);

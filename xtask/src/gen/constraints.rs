@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use schema::limits::*;
 use serde_json::{Value, json};
 
-pub const USERNAME_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9._-]+$";
-pub const ID_OR_EXTERNAL_PATTERN: &str = "^(ext:[!-~]+|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$";
-pub const LABEL_PATTERN: &str = r"^[^,\s\x00-\x1f\x7f-\x9f]+$";
+const USERNAME_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9._-]+$";
+const ID_OR_EXTERNAL_PATTERN: &str = "^(ext:[!-~]+|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$";
+const LABEL_PATTERN: &str = r"^[^,\s\x00-\x1f\x7f-\x9f]+$";
 
 fn bytes(min: usize, max: usize) -> Value {
     json!({ "minLength": min, "maxLength": max, "description": format!("At most {max} bytes of UTF-8.") })

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::examples::{Examples, golden};
 use super::types::{Schemas, Types, ref_name, with_dependencies};
-use super::validate::check;
+use super::validate::Validator;
 use super::{asyncapi, openapi, root};
 
 static TYPES: LazyLock<Types> = LazyLock::new(Types::collect);
@@ -27,9 +27,10 @@ fn descendants(value: &Value) -> Vec<&Value> {
 #[test]
 fn every_example_is_published_and_matches_its_schema() {
     for all in [schemas(&OPENAPI), schemas(&ASYNCAPI)] {
+        let validator = Validator::new(&all);
         for (name, schema) in &all {
             for example in schema["examples"].as_array().into_iter().flatten() {
-                check(&all, schema, example, name).unwrap();
+                validator.check(name, example).unwrap();
             }
         }
     }
@@ -40,11 +41,14 @@ fn every_example_is_published_and_matches_its_schema() {
 
 #[test]
 fn every_frame_has_examples_that_match_its_payload() {
-    let all = schemas(&ASYNCAPI);
-    for (name, message) in ASYNCAPI["components"]["messages"].as_object().unwrap() {
+    let messages = ASYNCAPI["components"]["messages"].as_object().unwrap();
+    let mut all = schemas(&ASYNCAPI);
+    all.extend(messages.iter().map(|(name, message)| (format!("frame.{name}"), message["payload"].clone())));
+    let validator = Validator::new(&all);
+    for (name, message) in messages {
         let examples = message["examples"].as_array().unwrap();
         assert!(!examples.is_empty(), "{name} has no example");
-        examples.iter().for_each(|example| check(&all, &message["payload"], &example["payload"], name).unwrap());
+        examples.iter().for_each(|example| validator.check(&format!("frame.{name}"), &example["payload"]).unwrap());
     }
 }
 
@@ -73,9 +77,10 @@ fn integers_have_a_signed_format_and_no_field_has_a_default() {
 #[test]
 fn an_event_body_matches_exactly_one_named_variant() {
     let all = schemas(&OPENAPI);
+    let validator = Validator::new(&all);
     let matches = |body: &Value| -> Vec<&str> {
-        let variants = all["EventBody"]["anyOf"].as_array().unwrap().iter().filter(|variant| check(&all, variant, body, "body").is_ok());
-        variants.map(|variant| ref_name(variant["$ref"].as_str().unwrap())).collect()
+        let variants = all["EventBody"]["anyOf"].as_array().unwrap().iter().map(|variant| ref_name(variant["$ref"].as_str().unwrap()));
+        variants.filter(|variant| validator.check(variant, body).is_ok()).collect()
     };
     for (file, event) in golden(&root().unwrap(), "event").unwrap() {
         assert_eq!(matches(&event["body"]).len(), 1, "{file}");

@@ -209,7 +209,7 @@ fn example() -> Vec<Event> {
         (ann, 0, EventBody::Created { kind: RoomKind::Group, settings, members }),
         (ann, 1, EventBody::Message(Message { text: "hello".into(), reply: None, origin: None, ..Default::default() })),
         (bob, 2, EventBody::Message(Message { text: "oops".into(), reply: None, origin: None, ..Default::default() })),
-        (ann, 2, EventBody::Edit { target: 2, text: "hello, Bob".into() }),
+        (ann, 2, EventBody::Edit { target: 2, text: "hello, Bob".into(), silent: false }),
         (bob, 2, EventBody::React { target: 2, emoji: "👋".into(), on: true }),
         (bob, 2, EventBody::Delete { target: 3, reason: None }),
     ];

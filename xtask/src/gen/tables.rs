@@ -17,7 +17,6 @@ limits_table! {
     NAME_CHARS_MAX: "A room name or display name, in Unicode code points.";
     TOPIC_CHARS_MAX: "The topic of a room, in Unicode code points.";
     NAME_BYTES_MAX: "The kind of a signal.";
-    TOPIC_BYTES_MAX: "The topic of a room, on a server of release 0.2.0 or earlier.";
     USERNAME_BYTES_MAX: "A username.";
     PASSWORD_BYTES_MIN: "A password has at least this many bytes.";
     PASSWORD_BYTES_MAX: "A password has at most this many bytes.";
@@ -29,6 +28,7 @@ limits_table! {
     SUBSCRIPTIONS_MAX: "Rooms that one connection may subscribe to as a viewer.";
     RECEIPT_MEMBERS_MAX: "Members of a room above which receipts go only to the authors they concern.";
     CONNECTED_ROOMS_MAX: "Rooms of one connection; beyond that the oldest direct rooms are left out, or `hello` gets `too_long`.";
+    UNREAD_MAX: "The highest unread count, which means this many or more.";
     PAGE_DEFAULT: "Default size of a history page.";
     PAGE_MAX: "Maximum size of a history page.";
     RESUME_ROOM_EVENTS_MAX: "Events replayed per room after `ready`; beyond that the server sends `gap`.";

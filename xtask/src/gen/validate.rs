@@ -1,152 +1,65 @@
-//! A minimal JSON Schema validator for tests, which checks the generated schemas against what serde writes.
-//!
-//! It supports only the keywords that our types use and rejects all others, so that nothing goes unchecked.
+//! For tests: checks the generated schemas against what serde writes.
 
-use serde_json::Value;
+use std::collections::BTreeMap;
 
-use super::constraints::{ID_OR_EXTERNAL_PATTERN, LABEL_PATTERN, USERNAME_PATTERN};
-use super::types::{Schemas, ref_name};
+use boon::{Compiler, Format, SchemaIndex};
+use serde_json::{Value, json};
 
-/// Validates `value` against `schema`. `path` is its location from the root, for error messages.
-pub fn check(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
-    let keywords = schema.as_object().ok_or_else(|| format!("{path}: a schema is an object"))?;
-    for (keyword, rule) in keywords {
-        let result = match keyword.as_str() {
-            "description" | "default" | "examples" | "required" | "additionalProperties" => Ok(()),
-            "$ref" => check(all, &all[ref_name(rule.as_str().unwrap_or_default())], value, path),
-            "type" => kind(rule, value),
-            "format" => format(rule, value),
-            "minimum" => at_least(rule, value),
-            "maximum" => at_most(rule, value),
-            "enum" => rule.as_array().filter(|values| values.contains(value)).map(drop).ok_or_else(|| format!("is none of {rule}")),
-            "const" => (rule == value).then_some(()).ok_or_else(|| format!("is not {rule}")),
-            "minLength" | "minItems" | "minProperties" => at_least(rule, &length(value)),
-            "maxLength" | "maxItems" | "maxProperties" => at_most(rule, &length(value)),
-            "items" => items(all, rule, value, path),
-            "properties" => properties(all, schema, value, path),
-            "propertyNames" => property_names(all, rule, value, path),
-            "not" => check(all, rule, value, path).err().map(drop).ok_or_else(|| format!("is {rule}")),
-            "pattern" => pattern(rule, value),
-            "oneOf" => one_of(all, rule, value, path),
-            "allOf" => rule.as_array().into_iter().flatten().try_for_each(|part| check(all, part, value, path)),
-            "anyOf" => any_of(all, rule, value, path),
-            other => Err(format!("unsupported keyword {other:?}; add it to the validator")),
-        };
-        result.map_err(|reason| if reason.starts_with(path) { reason } else { format!("{path} {reason}") })?;
-    }
-    Ok(())
+use super::types::Schemas;
+
+const LOCATION: &str = "file:///schemas.json";
+
+/// The integer formats that schemars writes without their bounds.
+const FORMATS: [Format; 2] = [Format { name: "uint32", func: fits::<u32> }, Format { name: "int32", func: fits::<i32> }];
+
+pub struct Validator {
+    compiled: boon::Schemas,
+    by_name: BTreeMap<String, SchemaIndex>,
 }
 
-fn kind(rule: &Value, value: &Value) -> Result<(), String> {
-    let actual = match value {
-        Value::Null => "null",
-        Value::Bool(_) => "boolean",
-        Value::Number(number) if number.is_f64() => "number",
-        Value::Number(_) => "integer",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
-    };
-    let allowed = rule == actual || rule.as_array().is_some_and(|kinds| kinds.iter().any(|kind| kind == actual));
-    if allowed { Ok(()) } else { Err(format!("is {actual}, not {rule}")) }
-}
-
-fn format(rule: &Value, value: &Value) -> Result<(), String> {
-    let is_valid = match rule.as_str() {
-        Some("uuid") => value.as_str().is_some_and(is_uuid),
-        Some("uint16") => value.as_u64().is_some_and(|number| number <= u64::from(u16::MAX)),
-        Some("uint32") => value.as_u64().is_some_and(|number| number <= u64::from(u32::MAX)),
-        Some("uint64") => value.as_u64().is_some(),
-        Some("int32") => value.as_i64().is_some_and(|number| i32::try_from(number).is_ok()),
-        Some("int64") => value.is_i64(),
-        Some("uri") => value.as_str().is_some_and(|text| text.contains("://")),
-        Some("date-time") => {
-            value.as_str().is_some_and(|text| text.replace(|c: char| c.is_ascii_digit(), "0") == "0000-00-00T00:00:00.000Z")
+impl Validator {
+    pub fn new(all: &Schemas) -> Self {
+        let mut document = json!({ "components": { "schemas": all } });
+        forbid_unknown_fields(&mut document);
+        let mut compiler = Compiler::new();
+        compiler.enable_format_assertions();
+        FORMATS.into_iter().for_each(|format| compiler.register_format(format));
+        compiler.add_resource(LOCATION, document).unwrap();
+        let mut compiled = boon::Schemas::new();
+        let mut by_name = BTreeMap::new();
+        for name in all.keys() {
+            let index = compiler.compile(&format!("{LOCATION}#/components/schemas/{name}"), &mut compiled);
+            by_name.insert(name.clone(), index.unwrap_or_else(|error| panic!("{name} is not a valid schema: {error:#}")));
         }
-        _ => return Err(format!("has an unsupported format: {rule}")),
-    };
-    if is_valid || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
-}
+        Self { compiled, by_name }
+    }
 
-fn is_uuid(text: &str) -> bool {
-    text.split('-').map(str::len).eq([8, 4, 4, 4, 12])
-}
-
-/// xtask has no regular expressions, so this knows only the patterns that the examples need.
-fn pattern(rule: &Value, value: &Value) -> Result<(), String> {
-    let is_allowed = |(index, c): (usize, char)| c.is_ascii_alphanumeric() || (index > 0 && "._-".contains(c));
-    let is_match = match rule.as_str() {
-        Some(USERNAME_PATTERN) => value.as_str().is_none_or(|text| text.char_indices().all(is_allowed)),
-        Some(LABEL_PATTERN) => value.as_str().is_none_or(|text| !text.contains(|c: char| c == ',' || c.is_whitespace() || c.is_control())),
-        Some(ID_OR_EXTERNAL_PATTERN) => value.as_str().is_none_or(|text| match text.strip_prefix("ext:") {
-            Some(name) => !name.is_empty() && name.chars().all(|c| c.is_ascii_graphic()),
-            None => is_uuid(text),
-        }),
-        Some(r"^app\.") => value.as_str().is_none_or(|text| text.starts_with("app.")),
-        _ => return Err(format!("has an unsupported pattern: {rule}")),
-    };
-    if is_match { Ok(()) } else { Err(format!("does not match {rule}")) }
-}
-
-fn length(value: &Value) -> Value {
-    match value {
-        Value::String(text) => text.chars().count().into(),
-        Value::Array(items) => items.len().into(),
-        Value::Object(fields) => fields.len().into(),
-        _ => Value::Null,
+    pub fn check(&self, name: &str, value: &Value) -> Result<(), String> {
+        self.compiled.validate(value, self.by_name[name]).map_err(|error| format!("{error:#}"))
     }
 }
 
-fn at_least(rule: &Value, value: &Value) -> Result<(), String> {
-    if value.is_null() || value.as_u64() >= rule.as_u64() { Ok(()) } else { Err(format!("is below {rule}")) }
-}
-
-fn at_most(rule: &Value, value: &Value) -> Result<(), String> {
-    if value.as_u64() <= rule.as_u64() { Ok(()) } else { Err(format!("is above {rule}")) }
-}
-
-fn items(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
-    let items = value.as_array().map_or(&[][..], Vec::as_slice);
-    items.iter().enumerate().try_for_each(|(index, item)| check(all, rule, item, &format!("{path}[{index}]")))
-}
-
-/// Requires every field to be described, even where the schema allows others, because the schema must name all that serde writes.
-fn properties(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
-    let Some(fields) = value.as_object() else { return Ok(()) };
-    for (name, field) in fields {
-        let rule = schema["properties"].get(name).ok_or_else(|| format!("has the field {name:?}, which is not described"))?;
-        check(all, rule, field, &format!("{path}.{name}"))?;
-    }
-    let required = schema["required"].as_array().map_or(&[][..], Vec::as_slice);
-    match required.iter().find(|name| !fields.contains_key(name.as_str().unwrap_or_default())) {
-        Some(missing) => Err(format!("lacks the field {missing}")),
-        None => Ok(()),
+/// A published schema allows fields that later versions add, but it must describe all that serde writes today.
+fn forbid_unknown_fields(schema: &mut Value) {
+    match schema {
+        Value::Object(keywords) => {
+            keywords.values_mut().for_each(forbid_unknown_fields);
+            if keywords.contains_key("properties") {
+                keywords.insert("additionalProperties".to_owned(), false.into());
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(forbid_unknown_fields),
+        _ => {}
     }
 }
 
-fn property_names(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
-    value.as_object().into_iter().flatten().try_for_each(|(name, _)| check(all, rule, &name.as_str().into(), &format!("{path}.{name}")))
-}
-
-fn one_of(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
-    let variants = rule.as_array().map_or(&[][..], Vec::as_slice);
-    let results: Vec<Result<(), String>> = variants.iter().map(|variant| check(all, variant, value, path)).collect();
-    match results.iter().filter(|result| result.is_ok()).count() {
-        1 => Ok(()),
-        0 => Err(format!("is none of its variants: {results:?}")),
-        many => Err(format!("is {many} of its variants at once")),
-    }
-}
-
-fn any_of(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
-    let variants = rule.as_array().map_or(&[][..], Vec::as_slice);
-    if variants.iter().any(|variant| check(all, variant, value, path).is_ok()) { Ok(()) } else { Err("is none of its choices".into()) }
+fn fits<T: TryFrom<i128>>(value: &Value) -> Result<(), Box<dyn std::error::Error>> {
+    let number = value.as_number().and_then(serde_json::Number::as_i128);
+    if number.is_none_or(|number| T::try_from(number).is_ok()) { Ok(()) } else { Err("out of range".into()) }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::super::types::Types;
     use super::super::{examples, root};
     use super::*;
@@ -155,16 +68,16 @@ mod tests {
         examples::golden(&root().unwrap(), kind).unwrap()
     }
 
-    fn assert_valid(types: &Types, name: &str, file: &str, value: &Value) {
-        check(&types.all, &types.all[name], value, file).unwrap_or_else(|reason| panic!("{name} does not describe {file}: {reason}"));
+    fn assert_valid(validator: &Validator, name: &str, file: &str, value: &Value) {
+        validator.check(name, value).unwrap_or_else(|reason| panic!("{name} does not describe {file}: {reason}"));
     }
 
     #[test]
     fn golden_events_match_their_schemas() {
-        let types = Types::collect();
+        let validator = Validator::new(&Types::collect().all);
         for (kind, name) in [("client", "ClientEvent"), ("server", "ServerEvent"), ("event", "Event")] {
             for (file, value) in golden(kind) {
-                assert_valid(&types, name, &file, &value);
+                assert_valid(&validator, name, &file, &value);
             }
         }
     }
@@ -172,9 +85,10 @@ mod tests {
     #[test]
     fn golden_bodies_match_their_schemas() {
         let types = Types::collect();
+        let validator = Validator::new(&types.all);
         for (file, value) in golden("rest") {
             let name = examples::body_type(&types, &file).unwrap_or_else(|| panic!("{file} has no schema"));
-            assert_valid(&types, name, &file, &value);
+            assert_valid(&validator, name, &file, &value);
         }
     }
 
@@ -193,11 +107,11 @@ mod tests {
 
     #[test]
     fn invalid_values_are_rejected_with_a_reason() {
-        let types = Types::collect();
-        let error_of = |value: Value| check(&types.all, &types.all["ClientEvent"], &value, "here").unwrap_err();
-        assert!(error_of(json!({ "ping": { "id": -1 } })).contains("is no"));
-        assert!(error_of(json!({ "ping": { "id": 4_294_967_296_u64 } })).contains("is no"));
-        assert!(error_of(json!({ "ping": {} })).contains("lacks the field"));
-        assert!(error_of(json!({ "ping": { "id": 1, "more": 1 } })).contains("which is not described"));
+        let validator = Validator::new(&Types::collect().all);
+        let error_of = |value: Value| validator.check("ClientEvent", &value).unwrap_err();
+        assert!(error_of(json!({ "ping": { "id": -1 } })).contains("out of range"));
+        assert!(error_of(json!({ "ping": { "id": 4_294_967_296_u64 } })).contains("out of range"));
+        assert!(error_of(json!({ "ping": {} })).contains("missing properties 'id'"));
+        assert!(error_of(json!({ "ping": { "id": 1, "more": 1 } })).contains("'more' not allowed"));
     }
 }

@@ -11,9 +11,11 @@ use super::rust;
 use crate::up::build::TEST_FEATURES;
 use crate::{client, doctor, run};
 
-/// Builds run in declaration order. `Tests` is first because it includes most others, and one command keeps more cores busy.
+/// Builds run in declaration order. The first two include most others, and one command keeps more cores busy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Build {
+    /// `Tests` and `ServiceTests`.
+    AllTests,
     Tests,
     CoreTests,
     SystemTests,
@@ -34,6 +36,7 @@ impl Build {
 
     fn run(self) -> Result<()> {
         match self {
+            Self::AllTests => cargo_build(&["--bins", "--examples", "--tests", "--test", "services"]),
             Self::Tests => cargo_build(&["--bins", "--examples", "--tests"]),
             Self::CoreTests => cargo_build(rust::CORE),
             Self::SystemTests => cargo_build(&["--bins", "--examples", rust::SYSTEM]),

@@ -27,6 +27,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
+use build::Build;
 use passes::Passes;
 use report::Row;
 use stages::{Phase, QUICK, SMOKE, STAGES, Stage, Tier};
@@ -44,7 +45,7 @@ pub struct Options {
     /// Check every feature on one node, and run the simulations; details go to a log
     #[arg(long, conflicts_with = "only")]
     quick: bool,
-    /// Run the server's Rust tests, the release fixtures, and a sample of the rest: a cluster with a kill, Cassandra and a browser
+    /// Run the server's Rust tests, the release fixtures, and a sample of the rest: the SDKs, a cluster with a kill, Cassandra and a browser
     #[arg(long, conflicts_with = "only")]
     smoke: bool,
     /// Run the formatters, linters and repository checks instead of the default stages
@@ -115,7 +116,7 @@ pub fn run(options: &Options) -> Result<()> {
     if options.list {
         for stage in STAGES {
             let sample = [(QUICK, "--quick"), (SMOKE, "--smoke")].into_iter().find(|(names, _)| names.contains(&stage.name));
-            println!("{:<18} {:<10} {:<7} {}", stage.name, stage.tier.flag(), sample.map_or("", |(_, flag)| flag), stage.about);
+            println!("{:<19} {:<10} {:<7} {}", stage.name, stage.tier.flag(), sample.map_or("", |(_, flag)| flag), stage.about);
         }
         return Ok(());
     }
@@ -146,7 +147,10 @@ fn run_stages(stages: &[&'static Stage], jobs: usize, passes: &Passes) -> Vec<Ro
         parallel::run(jobs, members.map(|stage| (stage.name, || run_stage(stage, passes))))
     };
     let runnable = stages.iter().filter(|stage| doctor::missing(stage.needs).is_none());
-    let builds: BTreeSet<_> = runnable.flat_map(|stage| stage.builds()).collect();
+    let mut builds: BTreeSet<_> = runnable.flat_map(|stage| stage.builds()).collect();
+    if builds.contains(&Build::Tests) && builds.contains(&Build::ServiceTests) {
+        builds.insert(&Build::AllTests);
+    }
     let check = || run_phase(1, |phase| phase == Phase::Check);
     let build_all = || builds.iter().try_for_each(|build| build.ensure()).map(|()| Tally::default());
     let build = || Vec::from_iter((!builds.is_empty()).then(|| measure("build", build_all)));
@@ -233,7 +237,9 @@ mod tests {
         assert_eq!(selected(""), names("rust api web docs"));
         assert_eq!(selected("--browser --extra"), names("browser foreign up"));
         assert_eq!(selected("--full"), &selected("") | &selected("--lints --browser --extra"));
-        assert_eq!(selected("--only power,guards,lints"), names("power regression lints"));
+        assert_eq!(selected("--with-services"), &selected("--full") | &selected("--services"));
+        assert_eq!(selected("--all").len(), STAGES.len());
+        assert_eq!(selected("--only power,regression,lints"), names("power regression lints"));
     }
 
     #[test]
@@ -249,20 +255,11 @@ mod tests {
 
     #[test]
     fn quick_needs_no_optional_tool_and_no_load_harness() {
-        use build::Build::{Client, CoreTests, Demo};
+        use Build::{Client, CoreTests, Demo};
         for stage in STAGES.iter().filter(|stage| QUICK.contains(&stage.name)) {
             assert!(stage.needs.is_empty(), "{}", stage.name);
             assert!(stage.builds().iter().all(|build| [CoreTests, Demo, Client].contains(build)), "{}", stage.name);
         }
-    }
-
-    #[test]
-    fn released_flags_select_the_stages_that_they_did() {
-        let local = names("format tidy licences web-lints python-lints lints browser rust api foreign up docs web");
-        let services = names("integrations clients cassandra deploy up-cassandra redis");
-        assert!(selected("--with-services").is_superset(&(&local | &services)));
-        assert!(selected("--services").is_superset(&services) && selected("--services").is_disjoint(&local));
-        assert_eq!(selected("--all").len(), STAGES.len());
     }
 
     #[test]

@@ -31,9 +31,8 @@ impl Stage {
         self.name.split_once('/').map_or(self.name, |(suite, _)| suite)
     }
 
-    /// `guards` is the released name of `regression`.
     pub fn is_named(&self, name: &str) -> bool {
-        self.name == name || self.suite() == name || (self.name, name) == ("regression", "guards")
+        self.name == name || self.suite() == name
     }
 }
 
@@ -93,6 +92,7 @@ const CASSANDRA: Tools = &["Java", "Maven"];
 const SERVICES: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager"];
 const SLOW: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager", "buildah", "Firefox"];
 const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "Dart", "git"];
+const SDKS: Tools = &["Python", "Java", "javac", "Maven", "Dart", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
 const NET: Tools = &["ip", "nft", "faketime", "Java", "Maven"];
 const PRODUCTION: Tools = &["ip", "Java", "Maven", "Python", "HAProxy", "OpenSSL", "systemd", "Prometheus"];
@@ -118,11 +118,17 @@ pub const SMOKE: &[&str] = &[
     "docs/guides",
     "browser/smoke",
     "cassandra/one",
+    "clients/packages",
+    "clients/sdks",
     "rules",
 ];
 
 const FAILOVER_FILES: &[&str] = &["webhook-failover"];
 const SMOKE_FILES: &[&str] = &["first-day", "release"];
+/// The files in `web/e2e/clients` that need no server, and then each SDK's own tests.
+const CLIENT_FILES: &[&str] = &["packages", "reference", "typescript", "python-package", "kotlin", "dart-package"];
+const PACKAGE_FILES: &[&str] = CLIENT_FILES.split_at(2).0;
+const SDK_FILES: &[&str] = CLIENT_FILES.split_at(2).1;
 
 const NODE: &[Build] = &[Server, Client];
 
@@ -134,6 +140,9 @@ pub const STAGES: &[Stage] = &[
     Lints.stage(Check, "python-lints", "ruff and mypy", &["Python"], || one(linters::python())),
     Lints.stage(Check, "shell-lints", "ShellCheck", &["ShellCheck"], || one(linters::shell())),
     Lints.stage(Check, "dart-lints", "dart analyze and dart format", &["Dart"], || one(linters::dart())),
+    Services.stage(Check, "clients/packages", "the four SDKs' builds, Kotlin's unit tests and the references", SDKS, || {
+        suites::sdk_packages(Only(PACKAGE_FILES))
+    }),
     Lints.stage(Check, "lints", "clippy", &["clippy"], || one(check::lints())),
     Browser.stage(Alone(NODE), "browser/smoke", "a first day, and each release's stored data, in Chromium", &["Chromium"], || {
         suites::browser(Only(SMOKE_FILES))
@@ -143,6 +152,7 @@ pub const STAGES: &[Stage] = &[
     Browser.stage(Alone(NODE), "browser/3", "the web client in Chromium", &["Chromium"], || suites::browser(Except(SMOKE_FILES, "3/3"))),
     Default.stage(Suite(&[CoreTests]), "rust/core", "formats, store, membership, actors, features and simulations", &[], rust::core),
     Default.stage(Suite(&[Demo, Client]), "api/quick", "every feature on one node", &[], || suites::api("quick", Every)),
+    Services.stage(Suite(NODE), "clients/sdks", "each installed SDK against a node", SDKS, || suites::sdks(Only(SDK_FILES))),
     Default.stage(Suite(&[Tests]), "rust/api", "HTTP, WebSocket, sign-in and fuzz tests", &[], rust::api),
     Default.stage(Suite(NODE), "api/1", "the features' other cases", &[], || suites::api("rest", Except(&[], "1/2"))),
     Default.stage(Suite(&[Tests]), "rust/unit", "unit tests, and the small test binaries", &[], rust::unit),
@@ -152,7 +162,7 @@ pub const STAGES: &[Stage] = &[
     Default.stage(Suite(&[]), "docs/links", "the links in the manual", &[], || suites::docs("links")),
     Default.stage(Suite(&[Client]), "web/unit", "unit tests of the SDK and the web client", &[], suites::web_unit),
     Default.stage(Suite(&[Client]), "web/types", "TypeScript types and size budgets", &[], suites::web_types),
-    Default.stage(Alone(&[SystemTests]), "rust/release", "each release's data and interfaces", &[], || rust::system(rust::RELEASE)),
+    Default.stage(Alone(&[SystemTests]), "rust/release", "each release's stored data", &[], || rust::system(rust::RELEASE)),
     Default.stage(Alone(&[SystemTests]), "rust/cluster", "clusters of processes", &[], || rust::system(rust::CLUSTER)),
     Default.stage(Alone(&[SystemTests]), "rust/load", "load runs, overload and kills", &[], || rust::system(rust::LOAD)),
     Default.stage(Alone(NODE), "api/failover", "a cluster whose nodes are killed", &[], || suites::api("cluster", Only(FAILOVER_FILES))),
@@ -162,7 +172,9 @@ pub const STAGES: &[Stage] = &[
     Services.stage(Suite(NODE), "integrations", "the features with S3, OpenSearch, SMTP, TURN and Cassandra", SERVICES, || {
         cassandra::e2e("services", "1/1")
     }),
-    Services.stage(Suite(NODE), "clients", "the packaged SDKs and generated clients", CLIENTS, suites::clients),
+    Services.stage(Suite(NODE), "clients/conformance", "the conformance suite, React, Hermes and generated clients", CLIENTS, || {
+        suites::clients(Except(CLIENT_FILES, "1/1"))
+    }),
     Services.stage(Suite(&[ServiceTests]), "cassandra/one", "the store on one Cassandra node", CASSANDRA, cassandra::one_node),
     Services.stage(Alone(&[ServiceTests]), "cassandra/three", "a kill among three nodes, and restores", CASSANDRA, cassandra::faults),
     Services.stage(Suite(NODE), "deploy", "the files in deploy/", DEPLOY, suites::deploy),
@@ -176,21 +188,8 @@ pub const STAGES: &[Stage] = &[
     All.stage(Alone(&[]), "kills", "200 kills of a node under load", &[], suites::kills),
     All.stage(Alone(&[]), "regression", "idle memory, reconnects, resizing and work per post", &["nginx"], suites::regression_checks),
     All.stage(Alone(&[]), "observe", "dashboards and alerts", OBSERVE, || observe::run_stage(&build::server()?)),
-    All.stage(Alone(&[]), "compat-clients/0.1", "that release's SDK and load harness", &[], || compat::clients("0.1")),
-    All.stage(Alone(&[]), "compat-clients/0.2", "that release's SDK and load harness", &[], || compat::clients("0.2")),
-    All.stage(Alone(&[]), "compat-clients/0.3", "that release's SDK and load harness", &[], || compat::clients("0.3")),
-    All.stage(Alone(&[]), "compat-clients/0.4", "that release's SDK and load harness", &[], || compat::clients("0.4")),
-    All.stage(Alone(&[]), "compat-clients/0.5", "that release's SDK and load harness", &[], || compat::clients("0.5")),
-    All.stage(Alone(&[]), "compat-store/0.1", "a stopped upgrade on the store process", &[], || compat::upgrade_on_store_process("0.1")),
-    All.stage(Alone(&[]), "compat-store/0.2", "a stopped upgrade on the store process", &[], || compat::upgrade_on_store_process("0.2")),
-    All.stage(Alone(&[]), "compat-store/0.3", "a stopped upgrade on the store process", &[], || compat::upgrade_on_store_process("0.3")),
-    All.stage(Alone(&[]), "compat-store/0.4", "a stopped upgrade on the store process", &[], || compat::upgrade_on_store_process("0.4")),
-    All.stage(Alone(&[]), "compat-store/0.5", "a rolling upgrade on the store process", &[], || compat::upgrade_on_store_process("0.5")),
-    All.stage(Alone(&[]), "compat-cql/0.1", "a stopped upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.1")),
-    All.stage(Alone(&[]), "compat-cql/0.2", "a stopped upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.2")),
-    All.stage(Alone(&[]), "compat-cql/0.3", "a stopped upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.3")),
-    All.stage(Alone(&[]), "compat-cql/0.4", "a stopped upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.4")),
-    All.stage(Alone(&[]), "compat-cql/0.5", "a rolling upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.5")),
+    All.stage(Alone(&[ServiceTests]), "compat/store", "a rolling and a stopped upgrade on a store process", &[], compat::on_store_process),
+    All.stage(Alone(&[ServiceTests]), "compat/cql", "a rolling and a stopped upgrade on Cassandra", CASSANDRA, compat::on_cassandra),
     All.stage(Alone(&[]), "slow/1", "long runs against real services", SLOW, || cassandra::e2e("slow", "1/4")),
     All.stage(Alone(&[]), "slow/2", "long runs against real services", SLOW, || cassandra::e2e("slow", "2/4")),
     All.stage(Alone(&[]), "slow/3", "long runs against real services", SLOW, || cassandra::e2e("slow", "3/4")),

@@ -101,8 +101,17 @@ pub fn browser(files: Files) -> Result<Tally> {
     run_and_tally(browser_suite("tests")?.args(files.arguments("tests")).args(BROWSER_WORKERS).env("HUBBUB_BIN", build::server_path()?))
 }
 
-pub fn clients() -> Result<Tally> {
-    run_and_tally(browser_suite("clients")?.env("HUBBUB_BIN", build::server()?))
+/// Needs no server, so it can run beside the server's build. The other tests in `clients` reuse the packages.
+pub fn sdk_packages(files: Files) -> Result<Tally> {
+    run_and_tally(e2e_suite("clients")?.args(files.arguments("clients")))
+}
+
+pub fn sdks(files: Files) -> Result<Tally> {
+    run_and_tally(e2e_suite("clients")?.args(files.arguments("clients")).env("HUBBUB_BIN", build::server_path()?))
+}
+
+pub fn clients(files: Files) -> Result<Tally> {
+    run_and_tally(browser_suite("clients")?.args(files.arguments("clients")).env("HUBBUB_BIN", build::server_path()?))
 }
 
 pub fn deploy() -> Result<Tally> {
@@ -132,7 +141,6 @@ pub fn independent_clients() -> Result<Tally> {
     let node = build::server()?;
     let python = venv::python("tests/foreign/requirements.txt")?;
     let mut tally = run_and_tally(Command::new(&python).arg("tests/foreign/state_hash_test.py"))?;
-    tally.add(run_and_tally(Command::new(&python).arg("tests/release/python_test.py"))?);
     for script in ["tests/foreign/python_test.py", "tests/foreign/routes_test.py", "tests/foreign/protocol_test.py"] {
         tally.add(run_and_tally(Command::new(&python).arg(script).env("HUBBUB_BIN", &node))?);
     }
@@ -162,7 +170,7 @@ pub fn regression_checks() -> Result<Tally> {
 }
 
 /// Runs the tests in one directory of `web/e2e`.
-pub fn e2e_suite(directory: &str) -> Result<Command> {
+fn e2e_suite(directory: &str) -> Result<Command> {
     client::install()?;
     let mut tests = run::npm("web/e2e");
     tests.args(["exec", "--", "vitest", "run", "--dir", directory]);

@@ -1,4 +1,4 @@
-//! Refuses import cycles between the top-level modules of the server, `actors` and `features`. Tests and `compat` may
+//! Refuses import cycles between the top-level modules of the server, `actors` and `features`. Tests may
 //! import anything.
 //!
 //! Every feature imports `platform`, so this also keeps `platform` from importing a feature.
@@ -33,7 +33,7 @@ fn graph<'a>(root: &str, sources: &'a [Source]) -> Graph<'a> {
     let mut graph = Graph::new();
     for source in sources {
         let Some(path) = source.path.strip_prefix(root).and_then(|path| path.strip_suffix(".rs")) else { continue };
-        if path.starts_with("compat/") || path.ends_with("tests") || path.contains("tests/") {
+        if path.ends_with("tests") || path.contains("tests/") {
             continue;
         }
         let segments: Vec<&str> = path.trim_end_matches("/mod").split('/').collect();

@@ -1,5 +1,5 @@
 //! `cargo xtask tidy`: checks the repository's rules and that generated files are up to date. Each rule is one module, with a test that
-//! injects a violation. All but `bindings` and `interface` match text instead of parsing it, which is fast and catches accidental violations. Style and
+//! injects a violation. All but `bindings` match text instead of parsing it, which is fast and catches accidental violations. Style and
 //! the accuracy of comments are left to review.
 
 mod bindings;
@@ -7,7 +7,6 @@ mod cycles;
 mod features;
 mod header;
 mod imports;
-pub mod interface;
 mod length;
 mod names;
 mod portability;
@@ -65,7 +64,6 @@ pub fn run() -> Result<()> {
     let mut findings: Vec<Finding> = sources.iter().flat_map(|source| RULES.iter().flat_map(|rule| rule(source))).collect();
     findings.extend(cycles::check(&sources));
     findings.extend(features::check()?);
-    findings.extend(interface::check()?);
     report(findings)?;
     r#gen::run(true)?;
     println!("tidy: {} files, no violations", sources.len());

@@ -5,15 +5,13 @@ use super::{Finding, code_lines, first_test_line};
 use crate::repo::Source;
 
 const CHECKED: &[&str] = &["features/src/", "server/http/src/"];
-const UNCHECKED_READS: &[&str] = &["_unchecked(", "host.events(", "host.messages_at(", "host.members(", ".reader()"];
+const UNCHECKED_READS: &[&str] = &["_unchecked(", ".reader()"];
 /// What a handler may ask the core's reader: facts for a decision and a room's settings for viewers, which hold no message and no member.
 const FACTS: &[&str] =
     &[".reader().access(", ".reader().access_settings(", ".reader().stage_viewer_settings(", ".reader().view(", ".reader().read_barrier("];
 const ALLOWED: &[&str] = &[
     // It implements the checked reads and the change feed.
     "features/src/platform/",
-    // The released names of the unchecked reads.
-    "features/src/compat/reads.rs",
     // Feed consumers and jobs, which have no caller.
     "features/src/audit/rooms.rs",
     "features/src/calls/supervisor.rs",
@@ -46,17 +44,12 @@ pub fn check(source: &Source) -> Vec<Finding> {
     }
     let tests = first_test_line(source);
     let mut findings = Vec::new();
-    let mut previous = "";
     for (number, line) in code_lines(source).take_while(|(number, _)| *number < tests) {
-        // A long chain puts its receiver on the line before.
-        let receiver = if previous.ends_with("host") { "host" } else { "" };
-        let code = format!("{receiver}{}", line.trim()).replace("host()", "host");
-        let code = FACTS.iter().fold(code, |code, fact| code.replace(fact, ""));
+        let code = FACTS.iter().fold(line.to_owned(), |code, fact| code.replace(fact, ""));
         if UNCHECKED_READS.iter().any(|read| code.contains(read)) {
             let message = "this read checks no permission; use `Host::room_for` or a `Node` method that takes the caller";
             findings.push(Finding::new(source, number, message));
         }
-        previous = line.trim();
     }
     findings
 }
@@ -68,9 +61,9 @@ mod tests {
 
     #[test]
     fn an_unchecked_read_is_reported_outside_the_listed_places() {
-        let text = "host.events_unchecked(room, 1, 2);\nself.host().members(room, None, 1);\nself.host\n    .messages_at(room, &[1]);\n\
+        let text = "host.events_unchecked(room, 1, 2);\nself.host().members_unchecked(room, None, 1);\nself.host\n    .messages_at_unchecked(room, &[1]);\n\
                     node.reader().events(room, 1, 2);\nnode.reader().view(room);\nhost.room_for(user, room).await?.messages_at(&[1]);\n\
-                    #[cfg(test)]\nhost.events(room, 1, 2);";
+                    #[cfg(test)]\nhost.events_unchecked(room, 1, 2);";
         let lines = |path| check(&source_file(path, text)).iter().map(|finding| finding.line).collect::<Vec<_>>();
         assert_eq!(lines("features/src/polls/mod.rs"), [1, 2, 4, 5]);
         assert_eq!(lines("server/http/src/polls.rs"), [1, 2, 4, 5]);

@@ -28,7 +28,8 @@ struct Seeder<'a> {
     bar: ProgressBar,
 }
 
-pub fn seed(api: &Api, stop: &mpsc::Receiver<()>) -> Result<()> {
+/// Returns the name of the workspace's owner.
+pub fn seed(api: &Api, stop: &mpsc::Receiver<()>) -> Result<String> {
     let roster = talk::roster()?;
     let rooms = talk::rooms()?;
     let lines = rooms.iter().map(|room| room.say.len()).sum::<usize>() + roster.people.len();
@@ -41,7 +42,7 @@ pub fn seed(api: &Api, stop: &mpsc::Receiver<()>) -> Result<()> {
         seeder.seed_room(room, workspace, stop)?;
     }
     seeder.bar.finish();
-    Ok(())
+    Ok(roster.people[0].name.clone())
 }
 
 fn sign_up(api: &Api, roster: &talk::Roster, bar: &ProgressBar) -> Result<Accounts> {

@@ -127,7 +127,9 @@ fn serve(supervisor: &mut Supervisor, plan: &Plan, observe: bool, is_first_start
         return Ok(());
     }
     if is_first_start {
-        demo::seed(&rest::Api::new(supervisor.nodes[0].address()), stop)?;
+        let node = &supervisor.nodes[0];
+        let owner = demo::seed(&rest::Api::new(node.address()), stop)?;
+        node.promote(&plan.program, &owner)?;
         plan.home.mark_seeded()?;
     }
     let mut observability = None;

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::home::Home;
 use super::store::Store;
@@ -32,6 +32,7 @@ pub struct Node {
     port: u16,
     /// The admin port, which serves the metrics.
     pub admin: u16,
+    data: PathBuf,
 }
 
 /// The settings that every node is started with.
@@ -57,6 +58,8 @@ impl Node {
         command
             .arg("serve")
             .env("HUBBUB_NODE_WEB_DIR", client::DIST_DIR)
+            // The demo's users and those of `hubbub-bench quick` sign up. The node listens only on loopback.
+            .env("HUBBUB_AUTH_SIGNUP", "open")
             .env("HUBBUB_NODE_DRAIN_MS", DRAIN_MS)
             .env("HUBBUB_LISTEN_HTTP", format!("127.0.0.1:{port}"))
             .env("HUBBUB_LISTEN_ADMIN", format!("127.0.0.1:{admin}"));
@@ -74,7 +77,7 @@ impl Node {
         }
         let Mode::Clustered { store, number, nodes } = mode else {
             command.env("HUBBUB_NODE_DATA_DIR", home.data());
-            return Ok(Self { child: Child::start("the node", command, &home.path().join("node.log"))?, port, admin });
+            return Ok(Self { child: Child::start("the node", command, &home.path().join("node.log"))?, port, admin, data: home.data() });
         };
         let folder = home.node(*number);
         std::fs::create_dir_all(&folder)?;
@@ -85,7 +88,7 @@ impl Node {
         // Frequent canaries make the latency between nodes visible at once.
         command.env("HUBBUB_CANARY_EVERY_MS", "1000");
         store.configure(&mut command);
-        Ok(Self { child: Child::start(format!("node {number}"), command, &folder.join("log"))?, port, admin })
+        Ok(Self { child: Child::start(format!("node {number}"), command, &folder.join("log"))?, port, admin, data: data(&folder) })
     }
 
     pub fn address(&self) -> String {
@@ -96,6 +99,13 @@ impl Node {
     pub fn wait_ready(&mut self, stop: &mpsc::Receiver<()>) -> Result<Startup> {
         let port = self.port;
         self.child.wait_ready(stop, || is_serving(port))
+    }
+
+    /// Makes the user an administrator.
+    pub fn promote(&self, program: &Path, name: &str) -> Result<()> {
+        let output = Command::new(program).args(["user", "promote", name]).env("HUBBUB_NODE_DATA_DIR", &self.data).output()?;
+        ensure!(output.status.success(), "cannot make {name} an administrator: {}", String::from_utf8_lossy(&output.stderr).trim());
+        Ok(())
     }
 
     /// Renames the child after its cluster ID, as `hubbub cluster status` shows it.

@@ -27,7 +27,7 @@ use disconnected::DisconnectedUsers;
 use outbox::Outbox;
 use watch::{Watcher, Watches};
 
-/// With this as its only room, the system user sees every status. A node of release 0.5.0 reports those users as offline.
+/// With this as its only room, the system user sees every status.
 pub(crate) const ANY_ROOM: RoomId = RoomId::from_bytes([0; 16]);
 
 pub struct Presence {

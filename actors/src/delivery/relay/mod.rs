@@ -261,7 +261,7 @@ impl Relay {
     }
 
     fn broadcast_online(&self, ctx: &Delivery, room: RoomId, count: u32, batches: &mut MessageBatches) {
-        let restrictions = ctx.reader.restrictions.get().filter(|_| count < ANONYMOUS_COUNT);
+        let restrictions = ctx.reader.restrictions.get().filter(|_| (1..ANONYMOUS_COUNT).contains(&count));
         let Some(is_hidden) = restrictions.map_or(Some(false), |source| source.hides_online_count(room)) else {
             return self.schedule_count(room);
         };

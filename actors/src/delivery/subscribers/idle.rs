@@ -16,8 +16,6 @@ use super::{Entry, Subscribers};
 use crate::routing::MessageBatches;
 use crate::telemetry::metrics::metrics;
 
-pub use crate::compat::aliases::subscribers_idle::*;
-
 /// Counted from when the room first became idle, even if subscribers come and go meanwhile.
 pub const IDLE_RETENTION: Duration = Duration::from_secs(30);
 /// Beyond this many retained rooms, an idle room is evicted at once.

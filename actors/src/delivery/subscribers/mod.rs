@@ -46,7 +46,6 @@ use schema::viewer::{ALL_VIEWERS, is_for_viewers};
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, SlotId};
 use store::locks::{NodeMutex, Sharded, shard_of};
 
-pub use crate::compat::aliases::subscribers::*;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use crate::history::View;
 use crate::routing::reconciler::Deadline;

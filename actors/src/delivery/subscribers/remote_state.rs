@@ -7,8 +7,6 @@
 use cluster::NodeId;
 use schema::peer::UserFilter;
 
-pub use crate::compat::aliases::subscribers_remote_state::*;
-
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.

@@ -18,7 +18,7 @@ use super::audience::{Audience, NodeInfo, Stream};
 use super::join::PendingJoin;
 use super::loads::read_summary;
 use super::window::{RECENT_MESSAGES, Window};
-use crate::delivery::worker_queue::{ViewerCommand, WorkerCommand};
+use crate::delivery::worker_queue::{Lease, ViewerCommand, WorkerCommand};
 use crate::error::code_of;
 use crate::history::{Confirmation, Reader, View, read_authors};
 
@@ -32,8 +32,8 @@ pub struct ViewerRequest {
     pub room: RoomId,
     /// `None` on an anonymous connection.
     pub user: Option<UserId>,
-    /// Whether the request carried a valid viewer token for the room.
-    pub has_token: bool,
+    /// Set if the request carried a valid viewer token for the room.
+    pub lease: Option<Lease>,
     pub after: Option<u64>,
 }
 
@@ -85,12 +85,12 @@ impl PendingJoin<'_> {
     }
 
     fn try_start(&self, request: ViewerRequest, checked_bans: Option<u64>, arrived: Instant, node: NodeInfo) -> Step {
-        let ViewerRequest { connection, id, room, user, has_token, after } = request;
+        let ViewerRequest { connection, id, room, user, lease, after } = request;
         let queue = self.subscribers.worker_queue(connection);
         let first_frame = if queue.snapshot_viewer(connection).is_some() { Audience::snapshot } else { Audience::subscribed };
         self.with(|entry| {
             let audience = entry.audience.as_deref_mut().expect("a pending join keeps the audience");
-            let is_admitted = audience.access.1.viewers >= ViewerPolicy::required(has_token, user.is_some());
+            let is_admitted = audience.access.1.viewers >= ViewerPolicy::required(lease.is_some(), user.is_some());
             let is_confirmed_since = |since: Instant| audience.confirmed_at.is_some_and(|at| at >= since);
             if !is_admitted && is_confirmed_since(arrived) {
                 return Step::Refused;
@@ -113,7 +113,7 @@ impl PendingJoin<'_> {
             let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("the audience builds a `subscribed` frame") };
             let start = frame.start;
             let own = user.and_then(|user| audience.own_reactions(&subscribed, user));
-            self.add(entry, connection, WorkerCommand::Viewer(ViewerCommand::Start { connection, id, has_token, subscribed }));
+            self.add(entry, connection, WorkerCommand::Viewer(ViewerCommand::Start { connection, id, lease, subscribed }));
             queue.push_all(own.map(|event| WorkerCommand::Send { connection, event }));
             Step::Started(start)
         })

@@ -167,7 +167,7 @@ mod tests {
     fn events_during_a_read_apply_to_its_result() {
         let mut summary = summary_with_pins(1..=3);
         let wanted = summary.begin_read().unwrap();
-        summary.apply(&event(200, EventBody::Edit { target: 1, text: "edited".into() }));
+        summary.apply(&event(200, EventBody::Edit { target: 1, text: "edited".into(), silent: false }));
         summary.apply(&event(201, EventBody::React { target: 1, emoji: "👍".into(), on: true }));
         summary.apply(&event(202, EventBody::Delete { target: 2, reason: None }));
         summary.apply(&event(203, EventBody::Pin { target: 3, on: false }));

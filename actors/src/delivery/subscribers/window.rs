@@ -330,7 +330,7 @@ mod tests {
     fn recent_messages_outlast_any_number_of_other_events() {
         let mut room = Room::default();
         let message = room.post(1, "hello");
-        let edit = room.add(1, EventBody::Edit { target: message, text: "hello again".into() });
+        let edit = room.add(1, EventBody::Edit { target: message, text: "hello again".into(), silent: false });
         (0..2_000).for_each(|_| _ = room.add(2, EventBody::Member { user: user(2), role: None, members: 1 }));
         let (messages, marks) = room.window.recent();
         assert_eq!((seqs(&messages), seqs(&marks)), (vec![message], vec![edit]));
@@ -368,7 +368,7 @@ mod tests {
     fn deletion_removes_the_text_the_edits_and_the_name() {
         let mut room = Room::default();
         let (kept, target) = (room.post(1, "kept"), room.post(2, "secret"));
-        room.add(2, EventBody::Edit { target, text: "secret too".into() });
+        room.add(2, EventBody::Edit { target, text: "secret too".into(), silent: false });
         room.read_names();
         room.add(1, EventBody::Delete { target, reason: None });
         let replay = room.window.events_after(0);
@@ -397,7 +397,7 @@ mod tests {
         let mut room = Room::default();
         let target = room.post(1, "popular");
         (0..600).for_each(|n| _ = room.add(2, EventBody::React { target, emoji: format!("e{n}"), on: true }));
-        let edit = room.add(1, EventBody::Edit { target, text: "edited".into() });
+        let edit = room.add(1, EventBody::Edit { target, text: "edited".into(), silent: false });
         let marks = room.window.recent().1;
         assert_eq!((marks.len(), marks.last().map(|mark| mark.seq)), (REACTIONS_MAX + 1, Some(edit)));
         let target = room.post(1, "newer");

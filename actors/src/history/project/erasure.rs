@@ -148,7 +148,7 @@ fn erase_annotation(event: Event, stored_stamp: u64, removal: &Event, writes: &m
     } else if matches!(event.body, EventBody::Edit { .. } | EventBody::EncryptedEdit { .. }) {
         writes.push(Write::put(&HistoryRow(erased(&event)), stamp));
         // The row stays without its text, so that a retry after a partial write finds the edit again.
-        let blank = Annotation(Event { body: EventBody::Edit { target, text: String::new() }, ..event });
+        let blank = Annotation(Event { body: EventBody::Edit { target, text: String::new(), silent: false }, ..event });
         writes.push(Write { key, ..Write::put(&blank, stamp) });
     } else if matches!(event.body, EventBody::EditCustom { .. }) {
         writes.push(Write::put(&HistoryRow(erased(&event)), stamp));

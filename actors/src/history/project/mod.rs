@@ -15,16 +15,12 @@ use std::collections::HashMap;
 
 pub use projector::Projector;
 pub(crate) use repair::{Repair, StoredRoom, readable_events};
-pub(crate) use resume::REPLAY_STEP;
 use schema::block::Block;
 use schema::record::{Key, MentionRow, RequestKey, RoomHead, RoomHeadExtra, StoredRoomHead, Table};
 use schema::{Event, SlotId};
 use store::{Error, Journal, Write};
-#[doc(hidden)]
 pub use {authors::author_spans, repair::RepairReport, resume::ResumeOptions, resume::ResumeWork, resume::Resumed, resume::Resumption};
 
-#[doc(hidden)]
-pub use crate::compat::resume::resume;
 use crate::history::summary;
 use crate::journal::core::READ_BLOCKS;
 

@@ -18,7 +18,6 @@ pub(super) struct Gap {
 
 impl Core {
     /// Holds the next append back until [`Self::end_gap`] names the batch that is now in flight. Call it once for a new append.
-    #[doc(hidden)]
     pub fn start_gap(&mut self) {
         let in_flight = self.in_flight.as_ref().expect("a gap starts with an append");
         let author = in_flight.events[0].user;
@@ -27,7 +26,6 @@ impl Core {
     }
 
     /// Does nothing if another append or activation has followed `batch`. The only possible effect is a new append.
-    #[doc(hidden)]
     pub fn end_gap(&mut self, batch: Uuid, effects: &mut Vec<Effect>) {
         let earlier = effects.len();
         self.gap.take_if(|gap| gap.batch == batch);

@@ -16,8 +16,6 @@ use store::{Append, Appended, Error, Fenced};
 use super::block::OpenBlock;
 use gap::Gap;
 
-pub use crate::compat::aliases::slot_core::*;
-
 /// Blocks per read during a takeover.
 pub const READ_BLOCKS: usize = 64;
 
@@ -165,12 +163,10 @@ impl Core {
     }
 
     /// Tells the takeover that the journal must reach this block. Call it before each `Input::WatermarkRead`.
-    #[doc(hidden)]
     pub fn expect_block(&mut self, block: u64) {
         self.acknowledged = self.acknowledged.max(block);
     }
     /// Whether the activation stopped because the journal has lost acknowledged blocks. No other activation may follow.
-    #[doc(hidden)]
     pub fn has_regressed(&self) -> bool {
         self.has_regressed
     }

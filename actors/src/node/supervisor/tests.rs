@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use cluster::NodeId;
 use schema::client::{RequestHeader, RoomCommand};
-use schema::server::Refusal;
+use schema::refusal::RequestError;
 use schema::{Cmid, ConnectionId, ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, ServerEvent, SlotId, UserId, rest};
 use store::Appended;
 use store::op::Op;
@@ -17,7 +17,7 @@ use crate::delivery::worker_queue::{WorkerCommand, WorkerQueue};
 use crate::journal::SlotMessage;
 use crate::journal::core::Input;
 use crate::room::RoomMessage;
-use crate::{Command, CommitListener, Config, Node, Reply};
+use crate::{CommitListener, Config, Destination, Node, Submission};
 
 async fn node(store: &SimStore) -> Node {
     node_with(store, Vec::new()).await
@@ -28,9 +28,9 @@ async fn node_with(store: &SimStore, worker_queues: Vec<WorkerQueue>) -> Node {
     Node::start(config, Arc::new(store.clone()), Arc::new(store.clone()), worker_queues).await.unwrap()
 }
 
-fn submit(node: &Node, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, Refusal>> {
+fn submit(node: &Node, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, RequestError>> {
     let (sender, receiver) = oneshot::channel();
-    node.command(Command { user: UserId::default(), order, act, reply: Reply::Once(sender) });
+    node.submit([Submission { user: UserId::default(), header: order, act, destination: Destination::Caller(sender) }]);
     receiver
 }
 

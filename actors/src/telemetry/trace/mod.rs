@@ -22,8 +22,6 @@ pub use traces::{Subject, Traces};
 
 use crate::telemetry::metrics::metrics;
 
-pub use crate::compat::aliases::trace::*;
-
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Config {
     /// The fraction of messages that is sampled, from 0 to 1.

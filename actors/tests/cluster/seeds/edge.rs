@@ -154,8 +154,8 @@ impl Edge {
                     socket.deliver(frames.iter().map(EncodedEvent::event))?;
                 }
             }
-            // These clients never send `subscribe`.
-            WorkerCommand::Viewer(_) => {}
+            // These clients never send `subscribe`, and have no tokens.
+            WorkerCommand::Viewer(_) | WorkerCommand::Lease { .. } | WorkerCommand::RevokeKey(_) => {}
             WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::Slowest { .. } | WorkerCommand::Drain(_) => {}
         }
         Ok(())

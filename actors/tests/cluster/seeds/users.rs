@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use actors::{Command, ConnectRequest, Reply};
+use actors::{ConnectRequest, Destination, Submission};
 use cluster::NodeId;
 use schema::client::{Resume, RoomCommand, Show, Status, Typing};
 use schema::{ClientEvent, DeviceId, LoginId, RoomId};
@@ -35,7 +35,7 @@ impl Run {
             for is_member in changes {
                 let act = if *is_member { RoomCommand::Invite { user } } else { RoomCommand::Kick { user } };
                 let (reply, response) = oneshot::channel();
-                entry_node.command(Command { user: creator, order: header(room, 1), act, reply: Reply::Once(reply) });
+                entry_node.submit([Submission { user: creator, header: header(room, 1), act, destination: Destination::Caller(reply) }]);
                 drop(response.await);
             }
         });

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::history::{Confirmation, Reader};
-use actors::peer::{Due, FORWARD_TIMEOUT_MS, PeerTransport, Peers, Pending, TableDiff, serve_handover, serve_tail};
+use actors::peer::{Due, FORWARD_TIMEOUT_MS, PeerTransport, Peers, Pending, TableDiff, serve_excerpt, serve_handover};
 use actors::room::Outcome;
 use actors::subscribers::{SubscribeRequest, Subscribers};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
@@ -172,7 +172,7 @@ impl Node {
             }
             let response = match from_msgpack(&body) {
                 Ok(PeerRequest::Tail { room, after, .. } | PeerRequest::TailExcerpt { room, after, .. }) => {
-                    serve_tail(&reader, (room, after), table, Confirmation::Lately).await
+                    serve_excerpt(&reader, (room, after), actors::history::ALL_MESSAGES, table, Confirmation::Lately).await
                 }
                 Ok(PeerRequest::HandOver { slot }) => match serve_handover(&reader, slot) {
                     peer::PeerResponse::HandOver { block, heads, .. } if overstates_watermark => {

@@ -1,5 +1,5 @@
-//! A room's seqs run from 1 without gaps or duplicates, its ordinals count its messages, and its timestamps rise unless they return
-//! from far ahead.
+//! A room's seqs run from 1 without gaps or duplicates, its ordinals count its messages, and its timestamps fall only when they
+//! return from far ahead.
 
 use actors::clock::TOLERANCE_MS;
 use schema::Event;
@@ -19,7 +19,7 @@ pub fn check(oracle: &Oracle, event: &Event) -> Check {
     if event.ordinal != ordinal + u64::from(event.body.is_message()) {
         return violation(NAME, format!("ordinal {} follows {ordinal} at {} of {}", event.ordinal, event.seq, event.room));
     }
-    if (event.at..=event.at + TOLERANCE_MS + head).contains(&at) {
+    if (event.at + 1..=event.at + TOLERANCE_MS + head).contains(&at) {
         return violation(NAME, format!("time {} follows {at} at {} of {}", event.at, event.seq, event.room));
     }
     Ok(())

@@ -8,6 +8,10 @@ keeps these apart from the helpers of a parent that is also called hubbub.
 {{ .Values.fullnameOverride | default (list .Release.Name .Values.nameOverride | compact | join "-") | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
+{{- define "hubbub.name" -}}
+{{ .Release.Name | trunc 52 | trimSuffix "-" }}
+{{- end }}
+
 {{/* A parent may have installed the chart with its own `hubbub.name`, and another name would leave the volumes behind. */}}
 {{- define "hubbub.chart.name" -}}
 {{- if or .Values.fullnameOverride .Values.nameOverride }}

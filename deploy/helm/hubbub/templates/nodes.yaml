@@ -1,8 +1,19 @@
 {{- $name := include "hubbub.chart.name" . }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- /* A node refuses a store that lacks its data, but new pods have no data to compare, and would serve an empty installation. */}}
+{{- if not (.Values.maintenance).enabled }}
+  {{- range dig "spec" "template" "spec" "containers" list $installed }}
+    {{- range .env }}
+      {{- if and (eq .name "HUBBUB_STORE_BACKEND") (ne (toString .value) $.Values.store.backend) }}
+        {{- fail (printf "the data is in the %s store, so store.backend=%s would hide it; restore the previous value, or move the data with maintenance.enabled=true, as docs/operate/kubernetes.md describes" .value $.Values.store.backend) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- /* The autoscaler's count, or the one before maintenance. Dropping the field from a release would reset it to 1. */}}
 {{- $autoscaled := 0 }}
 {{- if .Values.autoscaling.enabled }}
-  {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- with $installed }}
     {{- $autoscaled = .spec.replicas | default (dig "annotations" "hubbub/replicas" 0 .metadata) | int }}
   {{- end }}
 {{- end }}

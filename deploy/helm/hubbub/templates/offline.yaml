@@ -24,7 +24,8 @@ spec: {{- include "hubbub.chart.claim" . | nindent 2 }}
 {{- end }}
 {{- /* A job cannot be changed, so each revision replaces it. */}}
 {{- $jobName := printf "%s-maintenance-%d" ($name | trunc 44 | trimSuffix "-") .Release.Revision }}
-{{- $claim := $maintenance.claim | default (ternary "" $firstClaim $isShared) }}
+{{- /* `store copy` reads the embedded store. */}}
+{{- $claim := $maintenance.claim | default (ternary "" $firstClaim (and $isShared (not (has "copy" $maintenance.args)))) }}
 {{- if and (has "forget" $maintenance.args) (not $claim) }}
   {{- fail (printf "`store forget` changes one node's volume; set maintenance.claim, such as %s" $firstClaim) }}
 {{- end }}

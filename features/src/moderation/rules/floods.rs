@@ -31,7 +31,7 @@ impl<'a> Post<'a> {
     pub fn of(event: &'a Event, at: u64) -> Option<Self> {
         let (seq, text, attachments) = match &event.body {
             EventBody::Message(message) if message.encrypted.is_none() => (event.seq, &message.text, &message.attachments[..]),
-            EventBody::Edit { target, text } => (*target, text, &[][..]),
+            EventBody::Edit { target, text, .. } => (*target, text, &[][..]),
             _ => return None,
         };
         let custom = match &event.body {

@@ -21,7 +21,6 @@ const CONCURRENT_WRITES: usize = 32;
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Hands over all slots of a node that is about to stop. The consumers must still be running.
-#[doc(hidden)]
 pub async fn hand_over(host: &Host) {
     if timeout(SHUTDOWN_TIMEOUT, store_handovers(host, |_| true)).await.is_err() {
         tracing::warn!("timed out storing the change feed's progress; the next start scans for it");

@@ -22,7 +22,6 @@ use schema::{Event, RoomId};
 
 pub use barrier::barrier;
 pub(crate) use cursors::stored_cursor;
-#[doc(hidden)]
 pub use handover::hand_over;
 pub(crate) use members::Members;
 pub use seek::last_seq_before;
@@ -44,19 +43,16 @@ pub trait Consumer: Send + Sync + 'static {
     }
 
     /// Whether the consumer keeps running at full speed while the node is overloaded.
-    #[doc(hidden)]
     fn is_urgent(&self) -> bool {
         false
     }
 
     /// Whether `peek` is called while a damaged room waits for its repair.
-    #[doc(hidden)]
     fn peeks_past_damage(&self) -> bool {
         false
     }
 
     /// Receives the readable events after the cursor, at each retry. `handle` still gets them after the repair.
-    #[doc(hidden)]
     fn peek(&self, _events: &[Arc<Event>]) {}
 
     /// The only rooms that concern the consumer, sorted; `None` for all. Others cost no read and no cursor. It must not change.
@@ -93,7 +89,6 @@ pub trait Consumer: Send + Sync + 'static {
 
     /// Whether its cursors may share rows with those of other consumers. Shared rows are never deleted, so a consumer that removes its
     /// cursors must return `false`.
-    #[doc(hidden)]
     fn shares_cursors(&self) -> bool {
         true
     }
@@ -106,13 +101,11 @@ pub trait Consumer: Send + Sync + 'static {
 
     /// For each room, the first handled event whose remaining work exists only in memory. The stored cursor stays before it, so the
     /// room's next owner receives it again.
-    #[doc(hidden)]
     fn deferred(&self) -> HashMap<RoomId, u64> {
         HashMap::new()
     }
 
     /// Drops the deferred work of rooms that have moved away. The consumer must not drop it earlier. It must not block.
-    #[doc(hidden)]
     fn abandon(&self, _rooms: &HashSet<RoomId>) {}
 
     /// Makes buffered effects readable on other nodes, durable or not. It runs before the node answers a [`barrier()`].

@@ -20,7 +20,6 @@ impl Host {
     }
 
     /// Whether nothing may be deleted on the word of the wall clock.
-    #[doc(hidden)]
     pub fn is_clock_held(&self) -> bool {
         self.node.clock().is_held()
     }

@@ -15,7 +15,7 @@ impl Host {
     }
 
     /// Whether every node has the capability, so that its data may be stored.
-    pub(crate) fn supports(&self, capability: Capability) -> bool {
+    pub fn supports(&self, capability: Capability) -> bool {
         self.node.feature_level() >= capability.level()
     }
 

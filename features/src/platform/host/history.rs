@@ -17,7 +17,7 @@ const EVENTS_PER_READ: u64 = 256;
 
 impl Host {
     /// The committed events `from..=to`. Deleted messages are erased.
-    pub(crate) async fn events_unchecked(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
+    pub async fn events_unchecked(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
         self.node.reader().events(room, from, to).await
     }
 
@@ -50,7 +50,7 @@ impl Host {
     }
 
     /// The undeleted messages among `seqs`, and their latest edits, reactions and pins. Other seqs are skipped.
-    pub(crate) async fn messages_at_unchecked(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
+    pub async fn messages_at_unchecked(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
         boxed(async move { self.node.reader().messages_at(room, seqs).await }).await
     }
 

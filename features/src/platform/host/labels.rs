@@ -123,7 +123,6 @@ impl Host {
     }
 
     /// Must follow every change of a user's names or external identities, or of a room's application data.
-    #[doc(hidden)]
     pub fn labels_changed(&self, user_or_room: Uuid) {
         self.broadcast(TOPIC, user_or_room.to_string());
     }

@@ -8,6 +8,7 @@ mod errors;
 mod floor;
 mod history;
 mod labels;
+mod listing;
 mod notices;
 mod on_behalf;
 mod permitted;
@@ -31,6 +32,7 @@ pub(crate) use actors::work::Meter;
 pub(crate) use actors::{BatchListener, CommitListener, Submission, View, canonical_emoji};
 pub use actors::{now_ms, tick};
 pub(crate) use commands::validate_content;
+pub use listing::Listing;
 pub(crate) use notices::{next_notice, take_revalidation};
 pub(crate) use on_behalf::SLOW_MODE_SERVICE;
 pub use rpc::{Caller, RoomService};
@@ -50,6 +52,7 @@ pub struct Host {
     pub(super) agenda: Arc<super::jobs::Agenda>,
     pub(super) feeds: Arc<super::feed::Members>,
     pub(crate) tenancies: Arc<tenancies::Tenancies>,
+    pub(crate) listing: Arc<Listing>,
 }
 
 /// A room's refusal of a command.
@@ -75,7 +78,13 @@ impl Host {
             agenda: Arc::default(),
             feeds: Arc::default(),
             tenancies: Arc::default(),
+            listing: Arc::default(),
         }
+    }
+
+    #[must_use]
+    pub fn with_listing(self, listing: Listing) -> Self {
+        Self { listing: Arc::new(listing), ..self }
     }
 
     /// Under overload, waits for the tenth of each second in which deferred work may run.

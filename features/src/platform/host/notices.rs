@@ -44,7 +44,6 @@ impl Host {
 }
 
 /// Makes up for missed notices. See the methods of the same names on `Node`.
-#[doc(hidden)]
 impl Host {
     /// Changes when this node may have missed a notice, and the store responds. The receiver must then drop or reload what it holds.
     pub fn revalidations(&self) -> watch::Receiver<()> {

@@ -18,7 +18,6 @@ impl Host {
     ///
     /// The caller decides whether the user's role suffices. The room's type must not deny them `action`. [`Action::Post`] is decided like
     /// the user's own post, and starts their interval of slow mode. An API key passes the system user, who has no limits.
-    #[doc(hidden)]
     pub async fn submit_for(&self, user: UserId, action: Action, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, Error> {
         if user != UserId::SYSTEM
             && let Err(error) = Box::pin(self.apply_limits(user, action, room, cmid)).await

@@ -38,7 +38,6 @@ impl Host {
     }
 
     /// Like [`Self::room_access`], with the settings. They are `None` unless this release or a later one saved the access.
-    #[doc(hidden)]
     pub async fn access_settings(&self, room: RoomId) -> Result<(RoomAccess, Option<ViewerSettings>), Error> {
         self.node.reader().access_settings(room).await
     }
@@ -72,7 +71,7 @@ impl Host {
     }
 
     /// A page of members, ordered by id.
-    pub(crate) async fn members_unchecked(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, Error> {
+    pub async fn members_unchecked(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, Error> {
         self.node.reader().members(room, after, limit).await
     }
 

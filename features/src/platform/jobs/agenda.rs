@@ -12,8 +12,8 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::time::Instant;
 
 use super::bucket::Bucket;
+use super::migration;
 use super::{POLL, Queue};
-use crate::compat::job_migration;
 use crate::platform::host::{Host, tick};
 use crate::platform::rows;
 
@@ -77,7 +77,7 @@ pub(super) async fn watch(queue: &Queue) {
     let _watcher = host.agenda.watcher.lock().await;
     let hints = host.subscribe(HINTS);
     let has_lost_hints = AtomicBool::new(false);
-    tokio::join!(receive_hints(host, hints, &has_lost_hints), follow_indexes(host, &has_lost_hints), job_migration::migrate(queue));
+    tokio::join!(receive_hints(host, hints, &has_lost_hints), follow_indexes(host, &has_lost_hints), migration::migrate(queue));
 }
 
 async fn receive_hints(host: &Host, mut hints: Receiver<String>, has_lost_hints: &AtomicBool) {

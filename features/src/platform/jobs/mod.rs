@@ -6,6 +6,7 @@
 
 mod agenda;
 mod bucket;
+mod migration;
 mod queue;
 mod runner;
 mod worker;
@@ -49,7 +50,6 @@ pub trait Handler: Send + Sync + 'static {
 
     /// How many of the queue's jobs a node runs at a time. The others wait for their turn, which counts as lag of the queue but not
     /// towards `TIMEOUT`. By default only the worker's reading limits them, to 256.
-    #[doc(hidden)]
     fn concurrency(&self) -> usize {
         usize::MAX
     }

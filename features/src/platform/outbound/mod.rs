@@ -27,7 +27,6 @@ pub use policy::Policy;
 pub(crate) use refusal::is_code;
 pub use refusal::{Refusal, redact, retry_after, shorten_s3_error};
 use transport::{CONNECT_TIMEOUT, TIMEOUT, build, builder};
-#[doc(hidden)]
 pub use transport::{certificate_advice, http1_builder};
 pub use transport::{describe_proxies, extra_roots, proxy_for, set_extra_roots, unpooled_client};
 pub(crate) use transport::{installed_roots, with_system_roots};
@@ -66,7 +65,6 @@ impl Outbound {
     }
 
     /// Pauses or resumes the webhooks, pushes and e-mail of the features that share this value. A pause must precede their start.
-    #[doc(hidden)]
     pub fn set_paused(&self, is_paused: bool) {
         self.0.is_paused.send_replace(is_paused);
     }

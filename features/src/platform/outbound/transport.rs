@@ -40,7 +40,6 @@ pub fn unpooled_client() -> Client {
 }
 
 /// Follows the proxy variables and trusts the extra roots. It speaks only HTTP/1.1, and leaves timeouts and redirects to the caller.
-#[doc(hidden)]
 pub fn http1_builder() -> ClientBuilder {
     base_builder(&installed_roots(), &["http/1.1"]).http1_only()
 }
@@ -64,7 +63,6 @@ pub fn describe_proxies() -> Vec<String> {
 }
 
 /// What to do if `reason` is about a server's certificate.
-#[doc(hidden)]
 pub fn certificate_advice(reason: &str) -> Option<String> {
     hubbub_credentials::advice(reason, "outbound.ca_file")
 }

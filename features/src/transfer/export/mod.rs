@@ -92,7 +92,16 @@ impl Archive<'_> {
             }
         }
         let schema::RoomSettings { name, topic, public, archived, .. } = (*view.settings).clone();
-        Ok(Room { key: id.to_string(), kind: view.kind, name, topic, public, archived, members: Some(members) })
+        Ok(Room {
+            key: id.to_string(),
+            kind: view.kind,
+            name,
+            topic,
+            public,
+            is_visibility_unknown: false,
+            archived,
+            members: Some(members),
+        })
     }
 
     /// Returns the room's folder and title.

@@ -13,6 +13,7 @@ use crate::mail::parse_address;
 use crate::platform::rows;
 use crate::transfer::context::Context;
 use crate::transfer::model::Author;
+use crate::transfer::read::mattermost;
 use crate::transfer::report::{AuthorReport, Options};
 
 pub struct Authors<'a> {
@@ -34,7 +35,7 @@ pub struct Authors<'a> {
 impl<'a> Authors<'a> {
     pub async fn new(cx: &'a Context, options: &Options) -> anyhow::Result<Self> {
         let mut mappings = HashMap::new();
-        for line in options.map.trim_start_matches('\u{feff}').lines() {
+        for line in hubbub_credentials::decode_text(options.map.as_bytes())?.lines() {
             match line.rsplit_once('=') {
                 Some((author, username)) => _ = mappings.insert(author.trim().to_owned(), existing(cx, username).await?),
                 None => ensure!(line.trim().is_empty(), "expected `author=username`, found {line:?}"),
@@ -56,11 +57,32 @@ impl<'a> Authors<'a> {
     }
 
     pub async fn declare(&mut self, author: Author) -> anyhow::Result<()> {
+        if self.namespace.as_deref() == Some(mattermost::NAMESPACE) {
+            Box::pin(self.refuse_namesake(&author)).await?;
+        }
         if author.deactivated && !self.declared.contains_key(&author.key) && !self.dry_run {
             Box::pin(self.remove_invitee(self.own_id(&author.key))).await?;
         }
         self.declared.entry(author.key.clone()).or_insert(author);
         Ok(())
+    }
+
+    /// Mattermost identifies an author only by username, which another server may have given to another person. Sharing the account would
+    /// open each one's direct messages to the other.
+    async fn refuse_namesake(&self, author: &Author) -> anyhow::Result<()> {
+        let Some(address) = author.email.as_deref().and_then(|address| parse_address(address).ok()) else { return Ok(()) };
+        let user = self.own_id(&author.key);
+        let earlier = rows::get::<ImportedAuthor>(&self.cx.host, ImportedAuthor::key_of(user)).await?.and_then(|stored| stored.email);
+        let is_same = earlier.is_none_or(|earlier| earlier.eq_ignore_ascii_case(address.as_ref()));
+        if is_same || self.mappings.get(&author.key) == Some(&user) {
+            return Ok(());
+        }
+        let key = &author.key;
+        let username = self.cx.accounts.by_id(user).await?.map(|account| account.name).unwrap_or_default();
+        bail!(
+            "an earlier import had an author {key:?} with another e-mail address. If this is the same person, add --map {key}={username}; \
+             otherwise rename the user in Mattermost and export again"
+        )
     }
 
     /// An earlier export may have listed the author as active. Their unused link stops working too.

@@ -28,7 +28,6 @@ const FILE_CHECKS_AT_ONCE: usize = 32;
 const CLOCK_UNCONFIRMED: &str = "this room expires messages, and the cluster has not confirmed this node's clock; send it again";
 
 /// A message from another system. The caller has authorised its room and its author.
-#[doc(hidden)]
 pub struct ImportedMessage {
     pub room: RoomId,
     pub user: UserId,

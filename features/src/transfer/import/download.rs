@@ -50,8 +50,8 @@ async fn request(cx: &Context, url: &str) -> Result<reqwest::Response, Error> {
 /// Judges by content, because file hosts often send a generic content type.
 fn check(declared: &File, start: &[u8], length: u64) -> Result<(), &'static str> {
     let kind = declared.content_type.as_str();
-    let text = String::from_utf8_lossy(start).to_ascii_lowercase();
-    let is_page = ["<!doctype html", "<html"].iter().any(|tag| text.trim_start_matches('\u{feff}').trim_start().starts_with(tag));
+    let text = encoding_rs::UTF_8.decode(start).0.to_ascii_lowercase();
+    let is_page = ["<!doctype html", "<html"].iter().any(|tag| text.trim_start().starts_with(tag));
     let may_be_page = declared.size == Some(length) || kind.contains("html") || declared.name.to_ascii_lowercase().contains(".htm");
     let is_media = ["image/png", "image/jpeg", "image/gif", "image/webp", "video/mp4", "application/zip"].contains(&kind);
     let is_text = start.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace());

@@ -5,6 +5,7 @@ mod authors;
 pub(super) mod batch;
 mod content;
 mod download;
+mod earlier_messages;
 mod finish;
 pub(crate) mod ids;
 mod index;
@@ -147,7 +148,7 @@ async fn import(
     Ok(())
 }
 
-/// `--room` names a new channel, which is public by default. Somebody who gives an id expects the history to stay in that room.
+/// `--room` names a new channel. Somebody who gives an id expects the history to stay in that room.
 async fn refuse_room_id(cx: &Context, name: &str, options: &Options) -> anyhow::Result<()> {
     if let Ok(room) = name.trim().parse::<RoomId>()
         && !options.private

@@ -114,7 +114,7 @@ async fn load(run: &Run<'_>, room: &Target, mut seqs: Vec<u64>) -> anyhow::Resul
             EventBody::Message(posted) if posted.origin.is_some() => {
                 parts.insert(event.seq, Part { id: event.cmid, seq: event.seq, author: event.user, posted, edit: None });
             }
-            EventBody::Edit { target, text } => {
+            EventBody::Edit { target, text, .. } => {
                 parts.entry(target).and_modify(|part| part.edit = part.edit.take().max(Some((event.seq, text))));
             }
             _ => {}

@@ -53,11 +53,19 @@ impl Run<'_> {
         self.authors.released_authors = std::mem::take(&mut target.released.authors);
         if room.kind == RoomKind::Channel {
             members = self.admit_to_workspace(members).await?;
-            members.extend(self.owner.filter(|_| room.public).map(|owner| (owner, Role::Owner)));
+            // Somebody must be able to decide later whether to open a channel of unknown visibility.
+            members.extend(self.owner.filter(|_| room.public || room.is_visibility_unknown).map(|owner| (owner, Role::Owner)));
         }
         if target.head == 0 {
             let others = members.iter().filter(|_| room.kind == RoomKind::Direct).map(|(user, _)| *user).collect();
             self.create(&mut target, self.creator(room, &members)?, room, others).await?;
+        } else if room.kind == RoomKind::Channel
+            && self.options.public
+            && (room.public || room.is_visibility_unknown)
+            && self.cx.host.room(id).await?.is_some_and(|view| !view.settings.public)
+        {
+            let reason = "existing channel that stays private; to open it, set `public` with PATCH /v1/server/rooms/ID";
+            self.report.warn(reason, &format!("{} ({id})", room.name));
         }
         if room.kind != RoomKind::Direct && !self.cx.host.room(id).await?.is_some_and(|view| view.settings.archived) {
             target.add_members(&members).await?;
@@ -94,7 +102,8 @@ impl Run<'_> {
             _ => room.name.clone(),
         };
         let workspace = self.workspace.as_ref().filter(|_| room.kind == RoomKind::Channel).map(|workspace| workspace.id);
-        let public = workspace.is_some() && room.public && !self.options.private;
+        let was_public = room.public || (room.is_visibility_unknown && self.options.public);
+        let public = workspace.is_some() && was_public && !self.options.private;
         let name = label(&name, NAME_CHARS_MAX);
         let topic = label(&room.topic, TOPIC_CHARS_MAX);
         if room.topic.chars().count() > TOPIC_CHARS_MAX {

@@ -10,8 +10,8 @@ use std::time::Duration;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::{Cmid, ErrorCode, Event, EventBody, Role, RoomId, UserId};
 
+use super::earlier_messages::Released;
 use super::index::Index;
-use crate::compat::imported_messages::Released;
 use crate::platform::host::{Host, Rejected, reference_to, resolve_references};
 use crate::transfer::context::Context;
 
@@ -38,7 +38,6 @@ pub struct Target {
     pub(super) stops_at_refusal: bool,
     host: Host,
     dry_run: bool,
-    is_resumed: bool,
     /// Whether `events` also has the ids that stand for idempotency keys.
     indexes_keys: bool,
     /// Stays set if moving `events` to a file fails or is cancelled, which loses them.
@@ -85,14 +84,6 @@ impl Target {
         Ok(target)
     }
 
-    /// Reads only the events after `head`, so `members` is incomplete. The target recognises ids of any form, and `submit` stops at the
-    /// first refusal.
-    pub async fn resume(host: &Host, id: RoomId, head: u64) -> anyhow::Result<Self> {
-        let mut target = Self { head, is_resumed: true, stops_at_refusal: true, ..Self::new(host, id) };
-        target.catch_up().await?;
-        Ok(target)
-    }
-
     /// For the batches of the server API. It has read nothing until `catch_up`.
     pub(super) fn for_batches(cx: &Context, id: RoomId) -> Self {
         Self { indexes_keys: true, scratch_dir: Some(cx.scratch_dir.clone()), ..Self::new(&cx.host, id) }
@@ -108,7 +99,6 @@ impl Target {
             released,
             host: host.clone(),
             dry_run: false,
-            is_resumed: false,
             stops_at_refusal: false,
             indexes_keys: false,
             is_spilling: false,
@@ -266,7 +256,7 @@ impl Target {
 
     fn observe(&mut self, event: &Event) -> anyhow::Result<()> {
         let is_key = self.indexes_keys && event.cmid.0.get_version_num() == 8;
-        if self.is_resumed || is_key || event.cmid.is_imported() {
+        if is_key || event.cmid.is_imported() {
             self.events.entry(event.cmid)?.seq = event.seq.try_into()?;
         }
         match &event.body {

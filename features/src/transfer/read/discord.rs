@@ -128,7 +128,7 @@ fn open_room(parts: &[Part], sink: Sink) -> anyhow::Result<()> {
     }
     sink(Item::Room(Room {
         topic: text(&channel["topic"]).into(),
-        public: channel["type"] != "GuildPrivateThread",
+        is_visibility_unknown: channel["type"] != "GuildPrivateThread",
         members: Some(authors.into_iter().map(|author| (author.clone(), Role::Member)).collect()),
         ..Room::new(kind, key, name)
     }))

@@ -39,18 +39,27 @@ pub fn for_each_line<T: DeserializeOwned>(
     let mut line = Vec::new();
     while reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
         number += 1;
-        // Concatenated files can have a byte order mark on any line.
-        let content = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&line).trim_ascii_end();
+        let content = line.trim_ascii_end();
         if line.len() as u64 == LINE_BYTES_MAX && !line.ends_with(b"\n") {
             each(number, Err(format!("longer than {LINE_BYTES_MAX} bytes")))?;
             reader.skip_until(b'\n')?;
         } else if !content.is_empty() {
-            let hint = || if content.contains(&b'\r') { "; lines must end with LF or CRLF, not CR alone" } else { "" };
-            each(number, serde_json::from_slice(content).map_err(|error| within_line(&error) + hint()))?;
+            each(number, serde_json::from_slice(content).map_err(|error| within_line(&error) + hint(content)))?;
         }
         line.clear();
     }
     Ok(number)
+}
+
+/// Names a cause that an editor does not show.
+fn hint(line: &[u8]) -> &'static str {
+    if encoding_rs::Encoding::for_bom(line).is_some() {
+        "; only the first line may start with a byte order mark"
+    } else if line.contains(&b'\r') {
+        "; lines must end with LF or CRLF, not CR alone"
+    } else {
+        ""
+    }
 }
 
 fn within_line(error: &serde_json::Error) -> String {

@@ -35,7 +35,7 @@ pub fn read(source: &mut Source, entry: &str, options: &Options, sink: Sink) -> 
     // Nothing is created before the first valid line.
     let mut preamble = vec![
         Item::Room(Room::new(RoomKind::Workspace, workspace, workspace)),
-        Item::Room(Room { public: true, ..Room::new(RoomKind::Channel, room, room) }),
+        Item::Room(Room { is_visibility_unknown: true, ..Room::new(RoomKind::Channel, room, room) }),
         Item::EarlierNames(earlier_names(source.text(entry)?, workspace, room)?),
     ];
     json::for_each_line(source.text(entry)?, |number, line| match line.and_then(|line| message(number, line)) {

@@ -14,6 +14,8 @@ use super::spool::{Spool, Spooled};
 use super::{emoji, markup, time};
 use crate::transfer::model::{Author, File, Item, Message, Room};
 
+pub const NAMESPACE: &str = "mattermost";
+
 const ROOM: Shape = Shape { name: "channel", converted: &["team", "name", "members", "participants"], metadata: &["scheme", "*_by"] };
 const USER: Shape = Shape {
     name: "user",
@@ -52,7 +54,7 @@ struct Reader {
 pub fn read(source: &mut Source, entry: &str, scratch_dir: &Path, sink: Sink) -> anyhow::Result<()> {
     let spool = Spool::new(scratch_dir, source)?;
     let mut reader = Reader { rooms: BTreeMap::new(), usernames: HashSet::new(), spool, source: source.clone() };
-    sink(Item::Namespace("mattermost".into()))?;
+    sink(Item::Namespace(NAMESPACE.into()))?;
     json::for_each_line(source.text(entry)?, |number, line: Result<Value, String>| match line {
         Ok(line) => reader.line(number, &line, sink),
         Err(why) => sink(Item::Invalid(format!("line {number}: {why}"))),

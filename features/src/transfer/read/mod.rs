@@ -7,7 +7,7 @@ mod emoji;
 mod json;
 mod lines;
 pub mod markup;
-mod mattermost;
+pub(super) mod mattermost;
 mod slack;
 mod slack_message;
 mod source;
@@ -130,7 +130,12 @@ impl Export {
         unread.retain(|name| !(used.lock().contains(name) || is_for_readers(name)));
         for name in unread {
             let is_day = self.format == Format::Slack && slack::is_day(&name);
-            sink(omitted(if is_day { skips::UNLISTED_DAY } else { "file that belongs to no message" }, &name))?;
+            let reason = match is_day {
+                true if source.has_legacy_path(&name) => skips::LEGACY_FOLDER,
+                true => skips::UNLISTED_DAY,
+                false => "file that belongs to no message",
+            };
+            sink(omitted(reason, &name))?;
         }
         Ok(lines)
     }

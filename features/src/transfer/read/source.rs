@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
+use encoding_rs::{Encoding, UTF_8};
 use flate2::bufread::MultiGzDecoder;
 use parking_lot::Mutex;
 use unicode_normalization::UnicodeNormalization;
@@ -38,15 +39,14 @@ pub struct Source {
     pub consumed: Arc<AtomicU64>,
 }
 
-/// The name here of each folder whose name is not ASCII, by its composed form or, if it is not UTF-8, by its bytes.
+/// The name here of each folder whose name is not ASCII, by its composed form.
 #[derive(Default)]
-struct Spellings(HashMap<Vec<u8>, String>);
+struct Spellings(HashMap<String, String>);
 
 impl Spellings {
-    fn add(&mut self, raw_path: &[u8], path: &str) {
-        for (raw, name) in raw_path.rsplit(|byte| *byte == b'/').zip(path.rsplit('/')).skip(1).filter(|(raw, _)| !raw.is_ascii()) {
-            let key = str::from_utf8(raw).map_or_else(|_| raw.to_vec(), |name| name.nfc().collect::<String>().into_bytes());
-            self.0.entry(key).or_insert_with(|| name.replace('\\', "/"));
+    fn add(&mut self, path: &str) {
+        for name in path.rsplit('/').skip(1).filter(|name| !name.is_ascii()) {
+            self.0.entry(name.nfc().collect()).or_insert_with(|| name.to_owned());
         }
     }
 }
@@ -79,7 +79,7 @@ impl Source {
                     let raw = file.strip_prefix(&path)?.as_os_str().as_bytes();
                     let name =
                         str::from_utf8(raw).map_or_else(|_| percent_encoding::percent_encode(raw, ESCAPED).to_string(), str::to_owned);
-                    spellings.add(raw, &name);
+                    spellings.add(&name);
                     entries.insert(name, (Location::Path(file), metadata.len()));
                 }
                 ensure!(entries.len() <= ENTRIES_MAX, "the folder has more than {ENTRIES_MAX} files");
@@ -108,8 +108,8 @@ impl Source {
                 Ok(name) => name.to_owned(),
                 Err(_) => entry.name()?.to_string(),
             };
-            spellings.add(entry.name_raw(), &name);
             let name = name.replace('\\', "/");
+            spellings.add(&name);
             ensure!(!escapes(&name), "the zip has an entry outside its folder: {:?}", schema::wire::excerpt(&name));
             unpacked = unpacked.saturating_add(entry.size());
             ensure!(unpacked <= unpacked_max(length), "the zip unpacks to more than {RATIO_MAX} times its size");
@@ -130,13 +130,21 @@ impl Source {
         Self { entries: Arc::new(entries), zip, beside: None, spellings: Arc::default(), used: Arc::default(), consumed: Arc::default() }
     }
 
-    /// The names that a folder may have here. Repacking an export can decompose its accents or apply a legacy code page.
+    /// The names that a folder may have here. Repacking an export can decompose its accents.
     pub(super) fn spellings(&self, folder: &str) -> Vec<String> {
-        use encoding_rs::{BIG5, EUC_KR, GBK, IBM866, SHIFT_JIS, UTF_8, WINDOWS_1251, WINDOWS_1252};
         let composed: String = folder.nfc().collect();
-        let encodings = [UTF_8, SHIFT_JIS, GBK, BIG5, EUC_KR, IBM866, WINDOWS_1251, WINDOWS_1252];
-        let found = encodings.into_iter().filter_map(|encoding| self.spellings.0.get(&*encoding.encode(&composed).0).cloned());
-        std::iter::once(folder.to_owned()).chain(found).collect()
+        std::iter::once(folder.to_owned()).chain(self.spellings.0.get(&composed).cloned()).collect()
+    }
+
+    /// Whether the entry's path is not UTF-8, so that its name here may be garbled.
+    pub(super) fn has_legacy_path(&mut self, name: &str) -> bool {
+        match (self.entries.get(name), &mut self.zip) {
+            (Some((Location::Zip(index), _)), Some(zip)) => {
+                zip.by_index_raw(*index).is_ok_and(|entry| str::from_utf8(entry.name_raw()).is_err())
+            }
+            (Some((Location::Path(path), _)), _) => path.to_str().is_none(),
+            _ => false,
+        }
     }
 
     /// In sorted order.
@@ -168,10 +176,9 @@ impl Source {
         if text.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
             text = Box::new(BufReader::new(Counted { inner: MultiGzDecoder::new(text), count: Arc::default(), limit }));
         }
-        match text.fill_buf()? {
-            [0xef, 0xbb, 0xbf, ..] => text.consume(3),
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => bail!("the file is in UTF-16; save it as UTF-8"),
-            _ => {}
+        if let Some((encoding, length)) = Encoding::for_bom(text.fill_buf()?) {
+            ensure!(encoding == UTF_8, "the file is in UTF-16; save it as UTF-8");
+            text.consume(length);
         }
         Ok(text)
     }

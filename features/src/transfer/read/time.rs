@@ -1,4 +1,4 @@
-//! Pure. The usual spellings of a point in time.
+//! Pure. Points in time as RFC 3339, RFC 2822 or Unix time.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -6,7 +6,7 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use jiff::tz::Offset;
 use serde_json::Value;
 
-/// Unix milliseconds. A time without an offset is in UTC. Dates such as 01/02/2024 are ambiguous and refused.
+/// Unix milliseconds. A time without an offset is in UTC.
 pub fn parse(value: &Value) -> Result<u64, String> {
     let text = value.as_str().map_or_else(|| value.to_string(), |text| text.trim().to_owned());
     let milliseconds = epoch(&text).or_else(|| calendar(&text)).and_then(|time| u64::try_from(time.as_millisecond()).ok());
@@ -27,15 +27,8 @@ fn epoch(text: &str) -> Option<Timestamp> {
 }
 
 fn calendar(text: &str) -> Option<Timestamp> {
-    if let Ok(time) = text.parse().or_else(|_| DateTimeParser::new().parse_timestamp(text)) {
-        return Some(time);
-    }
-    let text = text.trim_end_matches("UTC").trim_end_matches("GMT").trim_end_matches('Z').trim_end();
-    let text = text.replace('/', "-").replace(" +", "+").replace(" -", "-").replace('T', " ");
-    text.parse().ok().or_else(|| {
-        let other = |date: &str| DateTime::strptime(format!("{date} %H:%M:%S%.f"), &text).ok();
-        Offset::UTC.to_timestamp(text.parse().ok().or_else(|| ["%Y-%m-%d", "%d.%m.%Y", "%d %b %Y"].into_iter().find_map(other))?).ok()
-    })
+    let with_offset = text.parse::<Timestamp>().or_else(|_| DateTimeParser::new().parse_timestamp(text));
+    with_offset.or_else(|_| Offset::UTC.to_timestamp(text.parse::<DateTime>()?)).ok()
 }
 
 #[cfg(test)]
@@ -44,17 +37,17 @@ mod tests {
 
     #[test]
     fn common_spellings_give_the_same_time() {
-        let spellings = "2024-03-01T10:00:00|2024-03-01t10:00:00z|2024-03-01 10:00|2024-03-01T12:00:00+02:00|2024-03-01 05:00:00 -0500|\
-            2024/03/01 10:00:00 UTC|2024-3-1T10:0:0Z|Fri, 01 Mar 2024 10:00:00 GMT|1709287200|1709287200.000900|1709287200000000|\
-            01.03.2024 10:00:00|1 Mar 2024 10:00:00";
+        let spellings = "2024-03-01T10:00:00|2024-03-01t10:00:00z|2024-03-01 10:00|2024-03-01T12:00:00+02:00|\
+            Fri, 01 Mar 2024 10:00:00 GMT|1709287200|1709287200.000900|1709287200000000";
         for spelling in spellings.split('|').map(Value::from).chain([1_709_287_200_000_u64.into(), 1_709_287_200.0_f64.into()]) {
             assert_eq!(parse(&spelling), Ok(1_709_287_200_000), "{spelling}");
         }
     }
 
     #[test]
-    fn ambiguous_and_impossible_times_are_refused() {
-        for text in ["", "yesterday", "01/02/2024 10:00:00", "01/02/24 10:00:00", "2023-02-29T00:00:00", "1969-01-01", "45352.41"] {
+    fn other_forms_and_impossible_times_are_refused() {
+        let texts = "|yesterday|01/02/2024 10:00:00|01.03.2024 10:00:00|2024-03-01 05:00:00 -0500|2023-02-29T00:00:00|1969-01-01|45352.41";
+        for text in texts.split('|') {
             assert!(parse(&text.into()).is_err(), "{text}");
         }
     }

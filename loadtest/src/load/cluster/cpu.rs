@@ -44,7 +44,7 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
 async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<Measurement>, Error> {
     let members = shape.1;
     let mut one = Setup::start(launcher, &format!("one-{members}"), 1, shape).await?;
-    let keys = [launcher.keys, &[("edge", "lots", NODES.to_string())]].concat();
+    let keys = [launcher.keys, &[("edge", "io_workers", NODES.to_string())]].concat();
     let mut wide = Setup::start(&Launcher { keys: &keys, ..*launcher }, &format!("wide-{members}"), 1, shape).await?;
     let mut many = Setup::start(launcher, &format!("many-{members}"), NODES, shape).await?;
     let mut results = Vec::new();

@@ -25,7 +25,7 @@ const IDLE_ROOMS: usize = 10_000;
 const MOVED_THRESHOLD_US: u64 = 150_000;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("group-kills", &[100; NODES], 0, launcher.all_cpus()).await?;
+    let cluster = launcher.start("cluster-failover", &[100; NODES], 0, launcher.all_cpus()).await?;
     let on_cql = launcher.options.database.is_configured();
     let (rooms, per_second) = if on_cql { ON_DATABASE } else { (ROOMS, PER_SECOND) };
     let outcome = measure_failovers(&cluster, launcher.options.kills, (rooms, if on_cql { IDLE_ROOMS } else { 0 }), per_second).await;

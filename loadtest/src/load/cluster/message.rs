@@ -19,7 +19,7 @@ const ROUTES: [(&str, [usize; 2]); 4] = [
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cpus = vec![0];
-    let cluster = launcher.start("group-message", &[100, 0, 0], 0, cpus.clone()).await?;
+    let cluster = launcher.start("cluster-latency", &[100, 0, 0], 0, cpus.clone()).await?;
     let echo = Echo::start(launcher.options, launcher.folder, &cpus)?;
     let nodes = cluster.lock_nodes().await?;
     let duration = Duration::from_secs(launcher.options.seconds);

@@ -19,28 +19,28 @@ use crate::cluster::{ClusterSpec, LocalCluster};
 use crate::process::Key;
 
 pub const BENCHMARKS: [&str; 9] = [
-    "group-message",
-    "group-words",
-    "group-cpu",
-    "group-moves",
-    "group-roll",
-    "group-kills",
-    "group-storm",
-    "group-idle",
-    "sleeping-rooms",
+    "cluster-latency",
+    "cluster-peer-messages",
+    "cluster-cpu",
+    "cluster-rebalance",
+    "cluster-rolling-restart",
+    "cluster-failover",
+    "cluster-storm",
+    "cluster-idle",
+    "passive-rooms",
 ];
 
 pub async fn run_benchmark(name: &str, options: &Options, keys: &[Key<'_>], folder: &Path) -> Result<Vec<Measurement>, Error> {
     let launcher = Launcher { options, keys, folder };
     match name {
-        "group-message" => message::measure(&launcher).await,
-        "group-words" => peer_messages::measure(&launcher).await,
-        "group-cpu" => cpu::measure(&launcher).await,
-        "group-moves" => moves::measure(&launcher).await,
-        "group-roll" => scenarios::rolling_restart(&launcher).await,
-        "group-kills" => kills::measure(&launcher).await,
-        "group-storm" => scenarios::storm(&launcher).await,
-        "group-idle" => idle::measure(&launcher).await,
+        "cluster-latency" => message::measure(&launcher).await,
+        "cluster-peer-messages" => peer_messages::measure(&launcher).await,
+        "cluster-cpu" => cpu::measure(&launcher).await,
+        "cluster-rebalance" => moves::measure(&launcher).await,
+        "cluster-rolling-restart" => scenarios::rolling_restart(&launcher).await,
+        "cluster-failover" => kills::measure(&launcher).await,
+        "cluster-storm" => scenarios::storm(&launcher).await,
+        "cluster-idle" => idle::measure(&launcher).await,
         _ => passive_rooms::measure(&launcher).await,
     }
 }
@@ -56,7 +56,7 @@ impl Launcher<'_> {
     /// Starts one node per weight and a store process, pinned to `cpus`.
     async fn start(&self, name: &str, weights: &[u16], spare: usize, cpus: Vec<usize>) -> Result<LocalCluster, Error> {
         let nodes = crate::report::screen::counted(weights.len(), "node");
-        eprintln!("{}: starting {nodes}", crate::compat::spelling::BENCHMARKS.standard(name));
+        eprintln!("{name}: starting {nodes}");
         let base = ClusterSpec::new(weights.len(), self.keys);
         let spec = ClusterSpec { spare, weights: weights.to_vec(), cpus: Some(cpus), database: self.options.database.clone(), ..base };
         let folder = self.folder.join(name);

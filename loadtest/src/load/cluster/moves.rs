@@ -16,7 +16,7 @@ const USERS: usize = 600;
 const PER_SECOND: f64 = 1_000.0;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("group-moves", &[100; NODES + JOINING_NODES][..NODES], JOINING_NODES, launcher.all_cpus()).await?;
+    let cluster = launcher.start("cluster-rebalance", &[100; NODES + JOINING_NODES][..NODES], JOINING_NODES, launcher.all_cpus()).await?;
     let outcome = measure_moves(&cluster).await;
     with_log_tail(&cluster, outcome).await
 }

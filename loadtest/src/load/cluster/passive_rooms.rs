@@ -25,7 +25,7 @@ const ACTIVE_ROOMS: usize = 1_000;
 const CONCURRENCY: usize = 16;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("sleeping-rooms", &[100], 0, launcher.all_cpus()).await?;
+    let cluster = launcher.start("passive-rooms", &[100], 0, launcher.all_cpus()).await?;
     let nodes = cluster.lock_nodes().await?;
     let node = &nodes[0];
     let total = launcher.options.rooms.max(2 * BASELINE_ROOMS);

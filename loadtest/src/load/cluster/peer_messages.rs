@@ -16,7 +16,7 @@ const CHAT_MESSAGES: &str = "hubbub_cluster_link_words_total{lane=\"chat\"}";
 const RAFT_MESSAGES: &str = "hubbub_cluster_link_words_total{lane=\"group\"}";
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("group-words", &[100, 0, 0], 0, launcher.all_cpus()).await?;
+    let cluster = launcher.start("cluster-peer-messages", &[100, 0, 0], 0, launcher.all_cpus()).await?;
     let nodes = cluster.lock_nodes().await?;
     let users = create_users(&nodes[0], "member", SIZES[2]).await?;
     let rooms = create_groups(&nodes[0], &users, &SIZES.map(|size| (0..size).collect())).await?;

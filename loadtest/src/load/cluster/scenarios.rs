@@ -19,7 +19,7 @@ const TABLES_SHOWN: usize = 6;
 
 /// Runs the same scenario twice: without faults, and with a rolling restart.
 pub async fn rolling_restart(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let rolled = scenario("roll")?;
+    let rolled = scenario("rolling-restart")?;
     let quiet = Scenario { fault: Vec::new(), ..rolled.clone() };
     let users = f64::from(rolled.people.users);
     let sum = |reads: &BTreeMap<String, f64>| reads.values().sum::<f64>() / users;
@@ -53,13 +53,13 @@ fn top_extra_reads(before: &BTreeMap<String, f64>, after: &BTreeMap<String, f64>
 }
 
 pub async fn storm(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = Arc::new(launcher.start("group-storm", &[100; 4], 0, launcher.all_cpus()).await?);
-    let report = run_scenario(&cluster, &scenario("group-storm")?).await?;
+    let cluster = Arc::new(launcher.start("cluster-storm", &[100; 4], 0, launcher.all_cpus()).await?);
+    let report = run_scenario(&cluster, &scenario("cluster-storm")?).await?;
     let resume = report.action("resume").and_then(|action| action.from_intended.as_ref()).context("no client reconnected")?;
     let detail = format!(
         "{} connections on the killed node (one of four), {} in total; reconnect p50 {:.2} s, p99 {:.2}",
         resume.count,
-        scenario("group-storm")?.people.users,
+        scenario("cluster-storm")?.people.users,
         resume.p50_us as f64 / 1e6,
         resume.p99_us as f64 / 1e6
     );

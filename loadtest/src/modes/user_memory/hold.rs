@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn the_kill_follows_the_hold() {
-        let mut scenario = built_in("crowd").unwrap();
+        let mut scenario = built_in("user-memory").unwrap();
         insert_phases(&mut scenario, "10m".parse().unwrap());
         assert_eq!(scenario.phase.iter().map(|phase| phase.name.as_str()).collect::<Vec<_>>(), ["idle", "hold", "talk", "join"]);
         assert_eq!(scenario.fault[0].at.seconds(), 661.0);

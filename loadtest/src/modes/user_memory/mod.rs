@@ -47,7 +47,7 @@ pub struct Options {
 }
 
 pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster, scenario: options }: &Options) -> Result<u8> {
-    let mut scenario = options.scenario("crowd")?;
+    let mut scenario = options.scenario("user-memory")?;
     if *skip_idle {
         shorten_idle_phase(&mut scenario);
     }

@@ -2,6 +2,7 @@
 
 mod bootstrap;
 mod sample;
+mod settings;
 mod table;
 
 pub use table::interval;
@@ -107,12 +108,8 @@ fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     seen
 }
 
-/// The description does not affect a run, so it may differ.
 fn is_same_scenario(first: &[RunReport], second: &[RunReport]) -> bool {
-    fn settings(run: &RunReport) -> impl Iterator<Item = &str> {
-        run.scenario.toml.lines().filter(|line| !line.starts_with("about = "))
-    }
-    first.iter().chain(second).all(|run| run.scenario.name == first[0].scenario.name && settings(run).eq(settings(&first[0])))
+    first.iter().chain(second).all(|run| run.scenario.name == first[0].scenario.name && settings::of(run) == settings::of(&first[0]))
 }
 
 /// Whether all runs have the same factor of slow time, or none.

@@ -109,3 +109,16 @@ fn caveats_list_what_makes_a_comparison_unfair() {
         "{caveats}"
     );
 }
+
+#[test]
+fn a_report_with_earlier_key_names_has_the_same_scenario() {
+    let with_toml = |toml: &str| {
+        let mut run = RunReport::default();
+        run.scenario.toml = toml.to_owned();
+        [run]
+    };
+    let earlier = with_toml("about = 'a'\n[people]\nusers = 2\n[[fault]]\ndo = 'cut'\naway = '1s'\nnode = 'turn'");
+    let current = "description = 'b'\n[population]\nusers = 2\n[[fault]]\ndo = 'disconnect'\nduration = '1s'\nnode = 'round_robin'";
+    assert!(is_same_scenario(&earlier, &with_toml(current)));
+    assert!(!is_same_scenario(&earlier, &with_toml(&current.replace("1s", "2s"))));
+}

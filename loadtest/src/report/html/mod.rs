@@ -18,11 +18,10 @@ use super::screen::grouped;
 use super::sections::{self, Page};
 use super::{RunReport, summary};
 
-pub use crate::compat::report::page;
 pub use comparison::page as comparison;
 pub(crate) use comparison::page_with as comparison_with;
 
-pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
+pub fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut out = Markup::default();
     write_head(&mut out, &format!("{} · {} · Hubbub load run", Conclusion::of(report).title(), report.scenario.name));
     banner(report, diagnosis, &mut out);

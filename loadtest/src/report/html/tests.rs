@@ -4,6 +4,10 @@ use super::*;
 use crate::measure::{ActionKind, Tally};
 use crate::report::{Beat, Fault, Moment, Node, NodeMoment, Offence, Offending, Phase, ScenarioEcho, Threshold, Verdict};
 
+fn page(report: &RunReport) -> String {
+    page_with(report, &Diagnosis::default())
+}
+
 fn report() -> RunReport {
     let mut tally = Tally::default();
     (1..2_000).for_each(|n| tally.record_done(ActionKind::Deliver, n * 7, n * 7));

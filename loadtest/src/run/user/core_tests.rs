@@ -63,7 +63,7 @@ impl Fixture {
         let (header, command) = request::parts(request).expect("an ordered request");
         let body = match command {
             RoomCommand::Post { text, .. } => message_body(&text),
-            RoomCommand::Edit { target, text } => EventBody::Edit { target, text },
+            RoomCommand::Edit { target, text } => EventBody::Edit { target, text, silent: false },
             RoomCommand::React { target, emoji, on } => EventBody::React { target, emoji, on },
             _ => panic!("unexpected room command"),
         };

@@ -7,7 +7,6 @@ const DELIVERED_EVERY_US: u64 = 2_500_000;
 const TYPING_EVERY_US: u64 = 3_000_000;
 const DRAFT_PAUSE_US: u64 = 1_000_000;
 
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct SdkTimers {
     rooms: Vec<Room>,
@@ -48,7 +47,6 @@ impl Batch {
     }
 }
 
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct ReadMarker {
     pub room: usize,

@@ -6,7 +6,6 @@ use crate::content::{Attachment, Custom, Thread};
 use crate::{RoomId, UserId};
 
 /// A message to post as a user or bot, who must be a member of the room unless its viewers may post.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ServerMessage"))]
 #[serde(deny_unknown_fields)]
@@ -32,7 +31,6 @@ pub struct FullServerMessage {
 }
 
 /// `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "SystemMessage"))]
 #[serde(deny_unknown_fields)]
@@ -53,7 +51,6 @@ pub struct FullSystemMessage {
 }
 
 /// `POST /v1/server/messages/batch`: at most 4 MiB.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "MessageBatch"))]
 #[serde(deny_unknown_fields)]
@@ -61,12 +58,12 @@ pub struct FullMessageBatch {
     #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 1000)))]
     pub messages: Vec<BatchMessage>,
     /// Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub ordered: bool,
+    /// The default is true if any message has an `origin`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ordered: Option<bool>,
 }
 
 /// A message of a batch: a new one, or with `origin` one from another system's history.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -100,7 +97,6 @@ pub struct BatchMessage {
 }
 
 /// A message's place in the history of another system.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::level::FeatureLevel;
 use crate::{EventBody, IntegrationId, RoomId};
 
 /// The `type` of a webhook payload.
@@ -46,17 +45,6 @@ pub enum WebhookEventType {
 }
 
 impl WebhookEventType {
-    /// The level from which every node can read a webhook that names this type.
-    pub fn feature_level(self) -> FeatureLevel {
-        use WebhookEventType::*;
-        match self {
-            MessageCreated | MessageEdited | MessageDeleted | MessageErased | ReactionChanged | PinChanged => FeatureLevel::WORKSPACES,
-            MemberChanged | RoomCreated | RoomUpdated | RoomDeleted => FeatureLevel::WORKSPACES,
-            MessageCustomChanged | ButtonClicked => FeatureLevel::APPLICATIONS,
-            UserCreated | UserUpdated | UserDisabled | UserEnabled | UserErased => FeatureLevel::APPLICATIONS,
-        }
-    }
-
     pub fn of(body: &EventBody) -> Self {
         match body {
             EventBody::Message(_) => Self::MessageCreated,
@@ -81,8 +69,8 @@ impl WebhookEventType {
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum HookFailurePolicy {
-    #[default]
     Allow,
+    #[default]
     Block,
 }
 
@@ -139,13 +127,13 @@ request_bodies! {
         #[cfg_attr(feature = "generate", schemars(range(min = 50, max = 5000)))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         timeout_ms: Option<u32>,
+        /// Defaults to `block`.
         #[serde(default)]
         on_failure: HookFailurePolicy,
     }
 }
 
 /// `POST /v1/webhooks`
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "CreateWebhook"))]
 #[serde(deny_unknown_fields)]
@@ -166,7 +154,6 @@ pub struct FullCreateWebhook {
 }
 
 /// `PATCH /v1/webhooks/{webhook}`: omitted fields keep their values.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "UpdateWebhook"))]
 #[serde(deny_unknown_fields)]
@@ -207,7 +194,6 @@ response_bodies! {
         status: Vec<WebhookStatus>,
     }
     /// An endpoint that receives room events.
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "Webhook"))]
     FullWebhook {
         #[serde(flatten)]
@@ -216,7 +202,6 @@ response_bodies! {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         batch: bool,
     }
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "Webhooks"))]
     FullWebhooks {
         webhooks: Vec<FullWebhook>,
@@ -227,7 +212,6 @@ response_bodies! {
         status: Vec<WebhookStatus>,
     }
     /// `secret` cannot be retrieved later.
-    #[doc(hidden)]
     #[cfg_attr(feature = "generate", schemars(rename = "CreatedWebhook"))]
     FullCreatedWebhook { webhook: FullWebhook, secret: String }
     /// How a webhook's deliveries of room events are going, across all nodes.

@@ -1,6 +1,7 @@
 //! Record samples for notifications.
 
 use bytes::Bytes;
+use schema::IntegrationId;
 use schema::record::*;
 use schema::rest::{
     ActivityKind, NotifyLevel, NotifyPreferences, NotifyReason, PushDelivery, PushProvider, PushStatus, QuietHours, RoomPreference,
@@ -23,8 +24,11 @@ pub fn records() {
         retry_at: Some(AT + 4_000),
     };
     check("notify_account", &account());
-    let extra = NotifyAccountExtra { data_only: ["s1".to_owned()].into() };
+    let extra = NotifyAccountExtra { data_only: ["s1".to_owned()].into(), issuers: Vec::new() };
     check_extended("notify_account_extra", &StoredNotifyAccount { record: account(), extra });
+    let issuers = vec![PushIssuer { device: "s1".into(), key: IntegrationId::from_bytes([6; 16]) }];
+    let extra = NotifyAccountExtra { issuers, ..NotifyAccountExtra::default() };
+    check_extended("notify_account_issuers", &StoredNotifyAccount { record: account(), extra });
     check("email_owner", &EmailOwner { address: "Ann@example.org".into(), user });
     check("push_claim", &PushClaim { digest: [7; 32], user, at: AT });
     check("push_backfill", &PushBackfill { finished_at: AT });
@@ -32,7 +36,10 @@ pub fn records() {
     check("room_watcher", &RoomWatcher { room, user });
     check("attention", &Attention { user, login: login(), until: AT });
     check("outcome_row", &OutcomeRow { user, week, room, seq: 7, reason: NotifyReason::Mention, delivery: Some(delivery) });
-    check("inbox_row", &InboxRow { user, at: AT, kind: ActivityKind::Reaction, room, seq: 7, actor: bob(), emoji: Some("👋".into()) });
+    let entry =
+        InboxRow { user, at: AT, kind: ActivityKind::Reaction, room, seq: 7, actor: bob(), emoji: Some("👋".into()), event: None };
+    check("inbox_row", &entry);
+    check("inbox_row_event", &InboxRow { event: Some(9), ..entry });
     check("notified_user", &NotifiedUser { week, user });
     check("notify_expiry_row", &NotifyExpiryRow { week, user });
     check("notify_revision", &NotifyRevision { user });

@@ -8,8 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::{ClusterHandle, Overview, overview};
 use crate::Refused;
 
-pub use crate::compat::aliases::admin_cluster_command::*;
-
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClusterAdminCommand {

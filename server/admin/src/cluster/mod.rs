@@ -10,7 +10,6 @@ use std::time::SystemTime;
 use cluster::Member;
 use hubbub_telemetry::date_time;
 
-pub use crate::compat::aliases::admin_cluster::*;
 pub use history::{MembershipHistory, record_history};
 pub use overview::{NodeEntry, Overview, of as overview_of};
 

@@ -7,8 +7,6 @@ use schema::{EventBody, UserId, rest};
 
 use super::line::{RawLine, date_time};
 
-pub use crate::compat::aliases::admin_import_export::*;
-
 /// Returns the authors and mentioned users of a page.
 pub fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {
     let texts = page.events.iter().chain(&page.marks).filter_map(|event| match &event.body {
@@ -24,7 +22,7 @@ pub fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {
 pub fn lines(page: &rest::Page, names: &HashMap<UserId, String>) -> Vec<RawLine> {
     let mut edits: HashMap<u64, (u64, &str)> = HashMap::new();
     for event in page.events.iter().chain(&page.marks) {
-        if let EventBody::Edit { target, text } = &event.body
+        if let EventBody::Edit { target, text, .. } = &event.body
             && edits.get(target).is_none_or(|(seq, _)| *seq < event.seq)
         {
             edits.insert(*target, (event.seq, text));
@@ -77,7 +75,7 @@ mod tests {
         let event =
             |seq, user, body| Event { room: RoomId::default(), seq, ordinal: seq, at: 1_000 + seq, user, cmid: Cmid::default(), body };
         let message = |text: &str, origin| EventBody::Message(Message { text: text.into(), reply: None, origin, ..Default::default() });
-        let edit = |target, text: &str| EventBody::Edit { target, text: text.into() };
+        let edit = |target, text: &str| EventBody::Edit { target, text: text.into(), silent: false };
         let origin = Some(Origin { at: 5, thread: Some("7".into()) });
         let page = rest::Page {
             room: RoomId::default(),

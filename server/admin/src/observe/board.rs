@@ -9,8 +9,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::Overview;
 
-pub use crate::compat::aliases::admin_observe_board::*;
-
 /// The metrics requested from each node.
 pub const NAMES: [&str; 12] =
     [CONNECTIONS, CPU, MEMORY, MESSAGES, FRAMES, DELIVERY_SUM, DELIVERY_COUNT, OUTBOX, BEHIND, BUSY, ACTIVE_ROOMS, HEALTH_FAILING];

@@ -13,18 +13,14 @@ use actors::{Node, now_ms};
 use parking_lot::Mutex;
 
 pub use board::Board;
-#[doc(hidden)]
 pub use cluster_view::ClusterView;
 pub use console::{ObserverCell, router};
 pub use hubbub_telemetry::sums;
 pub use hubbub_telemetry::traces::{Collector, export, journey, root, traceparent};
-#[doc(hidden)]
 pub use node_report::Reporter;
 
 use crate::canary;
 use board::{NAMES, Sample, between};
-
-pub use crate::compat::aliases::admin_observe::*;
 
 /// Rates are computed since the previous sample. An older sample says nothing about the current load.
 const SAMPLE_AGE_MS_MAX: u64 = 10_000;

@@ -27,7 +27,6 @@ const DORMANT_ROOMS: f64 = 20.0;
 const SECONDS_BETWEEN_CONNECTS: f64 = 3_600.0;
 
 /// Returns remarks on the database's load at peak.
-#[doc(hidden)]
 pub fn database_remarks(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> [String; 2] {
     let posts = estimate.asked.messages_per_second;
     let connections = estimate.asked.users * estimate.asked.online_percent / 100.0;

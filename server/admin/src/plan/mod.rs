@@ -21,8 +21,6 @@ mod sampler;
 mod stored;
 
 pub use self::core::{Machine, Measurements, NodeLimits, StoreUsage};
-pub use crate::compat::aliases::admin_plan::*;
-#[doc(hidden)]
 pub use database::database_remarks;
 pub use estimate::{MEASURE_COMMAND, PlanRequest, check, plan};
 pub use run::read;

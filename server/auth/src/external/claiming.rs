@@ -20,7 +20,6 @@ const AMBIGUOUS: Error = Error::Forbidden(Reason::AmbiguousClaim.message());
 
 impl Auth {
     /// The placeholder that a claim code opens. Errors: `NotFound` for any other code.
-    #[doc(hidden)]
     pub async fn account_to_claim(&self, code: &str) -> Result<User, Error> {
         let code = code.trim();
         let reset = self.unexpired_reset(code).await?;
@@ -31,7 +30,6 @@ impl Auth {
     }
 
     /// The caller must have proved control of the identity. Errors: `NotFound`, `Rule`, `Forbidden` if the identity has an account.
-    #[doc(hidden)]
     pub async fn claim_with_code(&self, code: &str, identity: &LinkedIdentity) -> Result<User, Error> {
         let user = self.account_to_claim(code).await?;
         Box::pin(self.take_placeholder(user.id, identity)).await?;
@@ -40,7 +38,6 @@ impl Auth {
 
     /// Claims the placeholder that was imported with `address`, if there is one and `provider` is in `auth.claiming_issuers`. That
     /// provider must have verified the address. Errors: `Rule`, `Forbidden` if several match or the identity has an account.
-    #[doc(hidden)]
     pub async fn claim_with_address(&self, provider: &str, address: &str, identity: &LinkedIdentity) -> Result<Option<User>, Error> {
         let is_permitted = self.linking().is_some_and(|policy| has_issuer(&policy.claiming, provider));
         if !is_permitted {

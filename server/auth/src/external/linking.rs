@@ -20,7 +20,6 @@ const NOT_PERMITTED: Error = Error::Forbidden(
 );
 const SUSPENDED: Error = Error::Forbidden(Reason::IdentitySuspended.message());
 
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct LinkingPolicy {
     /// The issuers of the single sign-on providers, whose identities are the only ones that users can link.
@@ -29,9 +28,15 @@ pub struct LinkingPolicy {
     pub permitted: Vec<String>,
     /// `auth.claiming_issuers`.
     pub claiming: Vec<String>,
+    /// `jwt.issuer`.
+    pub default_issuer: String,
 }
 
 impl LinkingPolicy {
+    pub(crate) fn is_provider(&self, issuer: &str) -> bool {
+        has_issuer(&self.providers, issuer)
+    }
+
     pub(crate) fn warn_of_unknown_issuers(&self) {
         for issuer in self.claiming.iter().filter(|issuer| !has_issuer(&self.providers, issuer)) {
             tracing::warn!(%issuer, "auth.claiming_issuers: no single sign-on provider has this issuer");
@@ -39,7 +44,6 @@ impl LinkingPolicy {
     }
 }
 
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IdentityState {
     pub identity: LinkedIdentity,
@@ -49,7 +53,6 @@ pub struct IdentityState {
 
 impl Auth {
     /// Links on behalf of a session, which must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
-    #[doc(hidden)]
     pub async fn link_identity_with(&self, grant: Grant, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
         check_identity(identity)?;
         self.check_can_link(user).await?;
@@ -95,25 +98,21 @@ impl Auth {
     }
 
     /// Ends the identity's suspension, if it is still linked.
-    #[doc(hidden)]
     pub async fn grant_identity(&self, user: UserId, identity: &LinkedIdentity, grant: Grant) -> Result<(), Error> {
         self.change_identities(user, |row| set_grant(row, identity, grant)).await
     }
 
     /// Errors: `Forbidden`.
-    #[doc(hidden)]
     pub async fn check_can_link(&self, user: UserId) -> Result<(), Error> {
         if self.can_link(user).await? { Ok(()) } else { Err(NOT_PERMITTED) }
     }
 
-    #[doc(hidden)]
     pub async fn can_link(&self, user: UserId) -> Result<bool, Error> {
         let origin = self.origin(&self.stored_identities(user).await?).await?;
         self.permits_others(user, origin.as_ref()).await
     }
 
     /// `user` must own the identity. Errors: `Forbidden`.
-    #[doc(hidden)]
     pub async fn check_can_sign_in(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
         let row = self.stored_identities(user).await?;
         let origin = self.origin(&row).await?;
@@ -127,7 +126,6 @@ impl Auth {
         if self.recovery(user).await?.suspends(row.extra.grant(identity)) { Err(SUSPENDED) } else { Ok(()) }
     }
 
-    #[doc(hidden)]
     pub async fn identity_states(&self, user: UserId) -> Result<Vec<IdentityState>, Error> {
         let row = self.stored_identities(user).await?;
         let origin = self.origin(&row).await?;
@@ -149,7 +147,7 @@ impl Auth {
     }
 
     /// A row from release 0.3.0 or earlier names no origin. Its first identity counts, unless that may have been linked with a password.
-    async fn origin(&self, row: &StoredIdentities) -> Result<Option<LinkedIdentity>, Error> {
+    pub(super) async fn origin(&self, row: &StoredIdentities) -> Result<Option<LinkedIdentity>, Error> {
         let first = row.record.identities.first().filter(|first| row.extra.grant(first).is_none());
         let (None, Some(first)) = (&row.extra.origin, first) else { return Ok(row.extra.origin.clone()) };
         let is_linkable = self.linking().is_none_or(|policy| has_issuer(&policy.providers, &first.issuer));

@@ -3,6 +3,7 @@
 //! The identity row fixes the user id first. Any later call completes an account that a crash left unfinished.
 
 mod addresses;
+mod adoption;
 mod claiming;
 mod linking;
 mod names;
@@ -10,6 +11,7 @@ mod placeholders;
 
 use futures_util::future::BoxFuture;
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::{ExternalIdentity, ManagedAccount, StoredIdentities, User};
 use schema::rest::LinkedIdentity;
 use store::{Expect, Put, RecordsExt};
@@ -39,7 +41,6 @@ pub struct ExternalUser {
 
 /// Prepares an account that is about to be created for an identity, and returns whether it is banned from the server. It must be
 /// idempotent, because an interrupted creation is repeated.
-#[doc(hidden)]
 pub type OnNewIdentity = Box<dyn Fn(UserId, LinkedIdentity) -> BoxFuture<'static, Result<bool, features::Error>> + Send + Sync>;
 
 impl Auth {
@@ -49,7 +50,6 @@ impl Auth {
     }
 
     /// Like `upsert_external`, for a sign-in. A new account takes its names from `initial`. Errors: `Rule`, `Forbidden`.
-    #[doc(hidden)]
     pub async fn upsert_external_with(&self, external: &ExternalUser, initial: &ExternalUser) -> Result<(User, bool), Error> {
         self.upsert_identity(external, initial, true).await
     }
@@ -78,8 +78,17 @@ impl Auth {
         Ok((user, false))
     }
 
+    /// For `jwt.issuer`, it also finds and takes over an account that was created without an issuer.
     pub async fn external_user(&self, issuer: &str, subject: &str) -> Result<Option<User>, Error> {
-        match self.records().fetch::<ExternalIdentity>(ExternalIdentity::key_of(&digest(issuer, subject))).await? {
+        let identity = LinkedIdentity { issuer: issuer.to_owned(), subject: subject.to_owned() };
+        match self.identity_owner(&identity).await? {
+            None => boxed(self.adopt(&identity)).await,
+            found => Ok(found),
+        }
+    }
+
+    async fn identity_owner(&self, identity: &LinkedIdentity) -> Result<Option<User>, Error> {
+        match self.records().fetch::<ExternalIdentity>(ExternalIdentity::key_of(&digest(&identity.issuer, &identity.subject))).await? {
             Some((row, _)) => self.user(row.user).await,
             None => Ok(None),
         }
@@ -97,6 +106,10 @@ impl Auth {
         };
         self.change_identities(id, list_origin).await?;
         self.prepare_account(id, identity).await?;
+        // The sanctions of an account that was erased before `jwt.issuer` was set.
+        if let Some(earlier) = self.without_issuer(identity) {
+            self.prepare_account(id, &earlier).await?;
+        }
         let display = match names::display(external) {
             Some(display) if self.allows_name(id, &display).await? => Some(display),
             _ => None,

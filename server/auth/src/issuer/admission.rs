@@ -6,7 +6,7 @@ use super::rules::{is_true, text};
 use super::sso_settings::{OidcSettings, ProviderKind};
 
 /// The Entra tenant of all personal Microsoft accounts.
-const CONSUMER_TENANT: &str = "9188040d-6c67-4c5b-b112-36a304b66dad";
+pub(super) const CONSUMER_TENANT: &str = "9188040d-6c67-4c5b-b112-36a304b66dad";
 
 impl OidcSettings {
     pub(super) fn verified_email(&self, claims: &Value) -> Option<String> {

@@ -38,7 +38,6 @@ impl JwtIssuers {
         self.0.iter().try_for_each(|issuer| issuer.key_set.check())
     }
 
-    #[doc(hidden)]
     pub async fn probe(client: reqwest::Client, jwks_url: &str) -> Result<(), String> {
         let is_empty = Remote::<KeySet>::new(client).probe(jwks_url, "").await?.is_empty();
         if is_empty {

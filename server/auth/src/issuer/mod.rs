@@ -8,6 +8,7 @@ mod key_set;
 mod list_entry;
 mod oidc;
 mod providers;
+mod public;
 mod redeem;
 mod remote;
 mod rules;
@@ -16,11 +17,10 @@ mod sso_settings;
 mod verify;
 
 pub use jwt::JwtIssuers;
-#[doc(hidden)]
 pub use list_entry::has_stray_syntax;
 pub use oidc::OidcProvider;
 pub use providers::OidcProviders;
 pub use rules::ClaimRules;
 pub use settings::{IssuerSettings, JwtSettings};
-pub use sso_settings::{OidcSettings, ProviderKind};
+pub use sso_settings::{CreateUsers, OidcSettings, ProviderKind};
 pub use verify::Vouched;

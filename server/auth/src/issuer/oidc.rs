@@ -56,7 +56,7 @@ impl OidcProvider {
     }
 
     pub fn creates_users(&self) -> bool {
-        self.settings.create_users
+        self.settings.create_users != super::CreateUsers::No
     }
 
     pub fn is_issuer(&self, issuer: &str) -> bool {

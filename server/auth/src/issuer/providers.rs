@@ -18,7 +18,6 @@ impl OidcProviders {
     }
 
     /// `urls` are in the order of the providers. An empty one keeps the standard location.
-    #[doc(hidden)]
     pub fn with_discovery_urls(mut self, urls: Vec<String>) -> Self {
         for (provider, url) in self.0.iter_mut().zip(urls).filter(|(_, url)| !url.is_empty()) {
             provider.discovery_url = url;

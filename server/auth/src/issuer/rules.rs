@@ -2,9 +2,9 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Number, Value};
 
-use super::list_entry::{QUOTES, has_stray_syntax};
+use super::list_entry::has_stray_syntax;
 
 const USERNAME_CLAIMS: [&str; 5] = ["preferred_username", "nickname", "cognito:username", "username", "user_metadata.user_name"];
 const OTHER_NAME_CLAIMS: [&str; 3] = ["full_name", "user_metadata.full_name", "user_metadata.name"];
@@ -46,8 +46,9 @@ impl<'a> Rule<'a> {
     }
 
     fn has_valid_claim(&self) -> bool {
-        let is_syntax = |c: char| c.is_control() || QUOTES.contains(&c) || "[]{}<>!,;".contains(c);
-        self.claim.starts_with(|c: char| c.is_alphanumeric() || c == '_') && !self.claim.contains(is_syntax)
+        let is_letter = |c: char| c.is_alphanumeric() || c == '_';
+        let has_only_listed = self.claim.chars().all(|c| is_letter(c) || "-.:/#@ ".contains(c));
+        has_only_listed && self.claim.starts_with(is_letter) && self.claim.ends_with(|c| is_letter(c) || c == '/')
     }
 
     /// A value may contain spaces and `=`, as in `CN=Blocked Users,OU=Groups`. In a second rule, a separator precedes the first `=`.
@@ -67,7 +68,30 @@ impl<'a> Rule<'a> {
     }
 
     fn matches(&self, claims: &Value) -> bool {
-        values(claim(claims, self.claim)).any(|value| value == self.value)
+        items(claim(claims, self.claim)).iter().any(|item| self.equals(item) == Some(true))
+    }
+
+    /// Whether a `!=` rule may be meant for the user. In doubt it is, because a misspelt exclusion must not admit everybody.
+    fn may_match(&self, claims: &Value) -> bool {
+        let exact = claim(claims, self.claim);
+        let found = if exact.is_null() { similar_claim(claims, self.claim) } else { exact };
+        let may_equal = |item: &Value| match item {
+            Value::Null => false,
+            Value::String(text) => text.to_lowercase() == self.value.to_lowercase(),
+            _ => self.equals(item) != Some(false),
+        };
+        // Entra replaces a long list with a reference to it.
+        items(found).iter().any(may_equal) || !claims["_claim_names"][self.claim].is_null()
+    }
+
+    /// `None` if the rule's value cannot be one of the item's type.
+    fn equals(&self, item: &Value) -> Option<bool> {
+        match item {
+            Value::String(text) => Some(text == self.value),
+            Value::Bool(flag) => self.value.to_ascii_lowercase().parse().ok().map(|value: bool| value == *flag),
+            Value::Number(number) => self.value.parse().ok().map(|value: Number| value == *number),
+            _ => None,
+        }
     }
 }
 
@@ -83,14 +107,17 @@ impl ClaimRules {
         self.required_claims.iter().filter_map(|rule| Rule::parse(rule)).any(|rule| rule.claim == claim)
     }
 
+    /// The claims that must have a particular value.
+    pub(super) fn demanded_claims(&self) -> impl Iterator<Item = &str> {
+        self.required_claims.iter().filter_map(|rule| Rule::parse(rule)).filter(|rule| !rule.excludes).map(|rule| rule.claim)
+    }
+
     /// The error names the rule, and none of the user's values.
     pub(super) fn admit(&self, claims: &Value) -> Result<(), String> {
         let rules =
             self.required_claims.iter().map(|rule| Rule::parse(rule)).collect::<Option<Vec<_>>>().ok_or("required_claims is invalid")?;
         let has_alternative = |claim: &str| rules.iter().any(|rule| rule.claim == claim && !rule.excludes && rule.matches(claims));
-        // Entra replaces a long list with a reference to it.
-        let may_match = |rule: &Rule<'_>| rule.matches(claims) || !claims["_claim_names"][rule.claim].is_null();
-        if let Some(rule) = rules.iter().find(|rule| if rule.excludes { may_match(rule) } else { !has_alternative(rule.claim) }) {
+        if let Some(rule) = rules.iter().find(|rule| if rule.excludes { rule.may_match(claims) } else { !has_alternative(rule.claim) }) {
             return Err(format!("`{}` does not satisfy required_claims", rule.claim));
         }
         let names = if self.groups_claim.is_empty() { &GROUP_CLAIMS[..] } else { &[self.groups_claim.as_str()] };
@@ -114,7 +141,7 @@ impl ClaimRules {
     }
 
     pub(super) fn display(&self, claims: &Value) -> Option<String> {
-        text(claims, &self.name_claim).or_else(|| text(claims, "name"))
+        text(claims, &self.name_claim).or_else(|| text(claims, "name").map(|name| without_domains(&name)))
     }
 
     /// Cognito sends the flag as a string.
@@ -126,7 +153,17 @@ impl ClaimRules {
 /// A display name for a new account whose token has no proper one.
 pub fn other_display(claims: &Value) -> Option<String> {
     let parts: Vec<String> = ["given_name", "family_name"].iter().filter_map(|name| text(claims, name)).collect();
-    (!parts.is_empty()).then(|| parts.join(" ")).or_else(|| OTHER_NAME_CLAIMS.iter().find_map(|name| text(claims, name)))
+    let name = (!parts.is_empty()).then(|| parts.join(" ")).or_else(|| OTHER_NAME_CLAIMS.iter().find_map(|name| text(claims, name)));
+    name.map(|name| without_domains(&name))
+}
+
+/// Cuts each e-mail address at its `@`. Providers such as Auth0 send the address as the name of a user who has none.
+fn without_domains(name: &str) -> String {
+    let words = name.split(' ').map(|word| match word.split_once('@') {
+        Some((local, domain)) if !local.is_empty() && domain.contains('.') => local.trim_start_matches(['<', '(']),
+        _ => word,
+    });
+    words.collect::<Vec<_>>().join(" ")
 }
 
 pub fn is_true(value: &Value) -> bool {
@@ -143,9 +180,22 @@ fn claim<'a>(claims: &'a Value, path: &str) -> &'a Value {
     claims.get(path).filter(|_| !path.is_empty()).or_else(nested).unwrap_or(&Value::Null)
 }
 
-/// A single value, or the items of a list, as text.
+/// Like [`claim`], ignoring case, `_` and `-`, so that `isAnonymous` finds `is_anonymous`.
+fn similar_claim<'a>(claims: &'a Value, path: &str) -> &'a Value {
+    let fold = |name: &str| name.to_lowercase().replace(['_', '-'], "");
+    let field = |name: &str| claims.as_object()?.iter().find(|(key, _)| fold(key) == fold(name)).map(|(_, value)| value);
+    let nested = || path.match_indices('.').find_map(|(at, _)| Some(similar_claim(field(&path[..at])?, &path[at + 1..])));
+    field(path).or_else(nested).unwrap_or(&Value::Null)
+}
+
+/// A single value, or the items of a list.
+fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice)
+}
+
+/// The [`items`] as text.
 fn values(value: &Value) -> impl Iterator<Item = String> {
-    value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice).iter().filter_map(|item| match item {
+    items(value).iter().filter_map(|item| match item {
         Value::String(text) => Some(text.clone()),
         Value::Bool(_) | Value::Number(_) => Some(item.to_string()),
         _ => None,
@@ -168,6 +218,42 @@ mod tests {
         assert!(!admits(json!({ "tid": "a", "amr": "mfa", "app": { "guest": true } })));
     }
 
+    fn admits(rule: &str, claims: Value) -> bool {
+        ClaimRules { required_claims: vec![rule.to_owned()], ..ClaimRules::default() }.admit(&claims).is_ok()
+    }
+
+    #[test]
+    fn a_misspelt_exclusion_still_excludes() {
+        for rule in ["app.is_guest!=True", "app.is_guest!=TRUE", "App.isGuest!=true"] {
+            for (flag, is_admitted) in [(json!(true), false), (json!("true"), false), (json!(false), true), (Value::Null, true)] {
+                assert_eq!(admits(rule, json!({ "app": { "is_guest": flag } })), is_admitted, "{rule} with {flag}");
+            }
+        }
+        assert!(!admits("role!=Guest", json!({ "role": ["staff", "guest"] })));
+        assert!(!admits("role=Staff", json!({ "role": "staff" })));
+        assert!(admits("mfa=True", json!({ "mfa": true })));
+    }
+
+    #[test]
+    fn an_exclusion_of_the_wrong_type_admits_nobody() {
+        for (value, claim) in [("yes", json!(false)), ("1", json!(false)), ("true", json!(0)), ("guest", json!({ "name": "staff" }))] {
+            assert!(!admits(&format!("kind!={value}"), json!({ "kind": claim })), "{value} with {claim}");
+        }
+        assert_eq!([0, 1].map(|level| admits("level!=0", json!({ "level": level }))), [false, true]);
+    }
+
+    #[test]
+    fn an_address_is_a_display_name_only_on_request() {
+        let display = |name: &str| ClaimRules::default().display(&json!({ "name": name })).unwrap();
+        assert_eq!(
+            ["ada@example.org", "Ada <a@example.org>", "Ada @ home", "@ada.l"].map(display),
+            ["ada", "Ada a", "Ada @ home", "@ada.l"]
+        );
+        assert_eq!(other_display(&json!({ "given_name": "ada@example.org" })).as_deref(), Some("ada"));
+        let explicit = ClaimRules { name_claim: "email".into(), ..ClaimRules::default() };
+        assert_eq!(explicit.display(&json!({ "email": "ada@example.org" })).as_deref(), Some("ada@example.org"));
+    }
+
     #[test]
     fn a_miscopied_rule_is_invalid() {
         let incomplete = ["tid", "=a", "tid==a", "tid!=", "tid!==a"];
@@ -175,7 +261,8 @@ mod tests {
         let values = ["role != \"guest\"", "role!='guest'", "role!=“guest”", "role!=guest\"", "role!=[guest, bot]", "role!=guest;"];
         let joined = ["role!=guest tid!=a", "role!=guest tid=a", "role!=guest,tid=a", "role!=guest&&tid=a", "role!=guest\r\ntid=a"];
         let lists = ["role!=guest|bot", "role!=guest | bot", "role!=guest;bot", "role!=guest,bot", "role!=a, b,c", "sub!=a|1||a|2"];
-        for text in incomplete.into_iter().chain(claims).chain(values).chain(joined).chain(lists) {
+        let symbols = ["role~!=guest", "role()!=guest", "role:!=guest", "roles.*!=guest", "role\u{200b}!=guest", "a|b!=guest"];
+        for text in incomplete.into_iter().chain(symbols).chain(claims).chain(values).chain(joined).chain(lists) {
             assert!(Rule::parse(text).is_none(), "{text}");
         }
     }

@@ -19,6 +19,8 @@ pub(super) type Problem = (String, String);
 #[serde(default, deny_unknown_fields)]
 pub struct JwtSettings {
     /// The exact `iss` claim. It is part of each user's identity, so changing it creates new users.
+    ///
+    /// It takes over the users that the server API created without an issuer.
     pub issuer: String,
     /// The required `aud` claim. If empty, tokens must have no `aud`.
     pub audience: String,
@@ -102,9 +104,7 @@ impl IssuerSettings {
     /// `None` if a key cannot be parsed.
     pub(super) fn static_keys(&self) -> Option<Vec<DecodingKey>> {
         if !self.secret.is_empty() {
-            // An issuer that reads the same secret file may keep its byte order mark, as releases before 0.4 did.
-            let marked = format!("\u{feff}{}", self.secret);
-            return Some(vec![DecodingKey::from_secret(self.secret.as_bytes()), DecodingKey::from_secret(marked.as_bytes())]);
+            return Some(vec![DecodingKey::from_secret(self.secret.as_bytes())]);
         }
         // Environment files often hold PEM on one line, with escaped line breaks.
         let text = self.public_key.replace("\\n", "\n");

@@ -6,6 +6,7 @@ use anyhow::Context;
 use features::tenants::Permission;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::list_entry::has_stray_syntax;
 use super::rules::ClaimRules;
@@ -21,6 +22,39 @@ pub enum ProviderKind {
     Google,
     Entra,
     Github,
+}
+
+/// A boolean, or `"auto"` if the operator has not chosen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "Value", into = "Value")]
+pub enum CreateUsers {
+    Auto,
+    Yes,
+    No,
+}
+
+impl TryFrom<Value> for CreateUsers {
+    type Error = &'static str;
+
+    /// A variable gives the boolean as text.
+    fn try_from(value: Value) -> Result<Self, Self::Error> {
+        match value.as_bool().or_else(|| value.as_str()?.parse().ok()) {
+            Some(true) => Ok(Self::Yes),
+            Some(false) => Ok(Self::No),
+            None if value == "auto" => Ok(Self::Auto),
+            None => Err("expected true, false or \"auto\""),
+        }
+    }
+}
+
+impl From<CreateUsers> for Value {
+    fn from(choice: CreateUsers) -> Self {
+        match choice {
+            CreateUsers::Auto => "auto".into(),
+            CreateUsers::Yes => true.into(),
+            CreateUsers::No => false.into(),
+        }
+    }
 }
 
 /// Single sign-on with OpenID Connect providers or GitHub.
@@ -44,8 +78,12 @@ pub struct OidcSettings {
     pub scopes: Vec<String>,
     /// Disable password sign-in, sign-up and reset.
     pub only: bool,
-    /// Create an account at a user's first sign-in, regardless of `auth.signup`.
-    pub create_users: bool,
+    /// Create an account at a user's first sign-in, regardless of `auth.signup`: `true`, `false` or `auto`.
+    ///
+    /// `auto` creates them, but a provider at which anybody can register, such as Google or GitHub, then needs an admission rule or
+    /// `auth.signup = "open"`.
+    #[schemars(with = "String")]
+    pub create_users: CreateUsers,
     /// Admit only users with a verified e-mail address in one of these domains. Empty admits all of the provider's users.
     pub allowed_domains: Vec<String>,
     /// What the provider's users may not do. It takes the same values as `jwt.deny`.
@@ -54,7 +92,7 @@ pub struct OidcSettings {
     #[serde(flatten)]
     pub claims: ClaimRules,
     /// More providers, as `[[oidc.providers]]` tables with the same keys except `only`. Not available as a variable.
-    #[schemars(with = "Vec<serde_json::Value>")]
+    #[schemars(with = "Vec<Value>")]
     pub providers: Vec<OidcSettings>,
 }
 
@@ -67,7 +105,7 @@ impl Default for OidcSettings {
             name: "SSO".to_owned(),
             scopes: vec!["profile".to_owned(), "email".to_owned()],
             only: false,
-            create_users: true,
+            create_users: CreateUsers::Auto,
             allowed_domains: Vec::new(),
             deny: Vec::new(),
             client_secret_path: PathBuf::new(),
@@ -141,7 +179,6 @@ impl OidcSettings {
     }
 
     /// Reads `client_secret_path` into `client_secret`.
-    #[doc(hidden)]
     pub fn with_secret(self) -> anyhow::Result<Self> {
         let path = &self.client_secret_path;
         if path.as_os_str().is_empty() {

@@ -112,25 +112,21 @@ impl Vouched {
     }
 
     /// The token's `exp`, or 0 if the issuer sent none.
-    #[doc(hidden)]
     pub fn expires_at_s(&self) -> u64 {
         self.expires_at_s
     }
 
     /// Whether the user is to be a member of their tenant's workspace, if the token says so.
-    #[doc(hidden)]
     pub fn workspace_member(&self) -> Option<bool> {
         self.workspace_member
     }
 
     /// How long the device's pushes outlast this exchange, if the token says so.
-    #[doc(hidden)]
     pub fn push_days(&self) -> Option<crate::PushDays> {
         self.push_days
     }
 
     /// The address, if it is proved well enough to claim an imported account.
-    #[doc(hidden)]
     pub fn claiming_email(&self) -> Option<&str> {
         self.claiming_email.as_deref()
     }

@@ -15,14 +15,12 @@ const KEYS_MAX: usize = 10_000;
 
 impl Auth {
     /// Must succeed before the key's secret is disclosed.
-    #[doc(hidden)]
     pub async fn grant_api_key(&self, id: IntegrationId, grant: Grant) -> Result<(), Error> {
         let apply = |key: Option<Granted<ApiKeyRecord>>| Ok(Granted::with_grant(key.ok_or(Error::NotFound)?.record, grant));
         self.update(ApiKeyRecord::key_of(&id), apply).await.map(drop)
     }
 
     /// By key id, for the active keys whose creator is known.
-    #[doc(hidden)]
     pub async fn api_key_creators(&self) -> Result<BTreeMap<String, UserId>, Error> {
         let keys = self.records().list::<Granted<ApiKeyRecord>>(Range::all(ApiKeyRecord::partition(), KEYS_MAX)).await?;
         let active = keys.into_iter().filter(|(key, _)| key.record.revoked_at.is_none());
@@ -30,7 +28,6 @@ impl Auth {
     }
 
     /// The active keys that the user created.
-    #[doc(hidden)]
     pub async fn api_keys_of(&self, user: UserId, keys: &ApiKeys) -> Result<Vec<ApiKey>, Error> {
         let mut creators = self.api_key_creators().await?;
         creators.retain(|_, creator| *creator == user);

@@ -17,13 +17,11 @@ pub use notices::{NoticeMailer, notice_queue};
 use super::{Auth, Error, Identity};
 
 impl Auth {
-    #[doc(hidden)]
     pub async fn recovery(&self, user: UserId) -> Result<AccountRecovery, Error> {
         Ok(credentials::recovery(self.records(), user).await?)
     }
 
     /// The grant to store with an item that the caller creates or confirms. Errors: `LoginRevoked`.
-    #[doc(hidden)]
     pub async fn item_grant(&self, who: Identity) -> Result<Grant, Error> {
         let session = self.session(who).await?;
         // A session that predates grants has no epoch.
@@ -42,37 +40,31 @@ impl Auth {
         self.change_recovery(user, |row| row.epoch = row.epoch.max(epoch)).await
     }
 
-    #[doc(hidden)]
     pub async fn grant_email(&self, user: UserId, grant: Grant) -> Result<(), Error> {
         self.change_recovery(user, |row| row.email = Some(grant)).await
     }
 
-    #[doc(hidden)]
     pub async fn grant_export(&self, user: UserId, grant: Grant) -> Result<(), Error> {
         self.change_recovery(user, |row| row.export = Some(grant)).await
     }
 
-    #[doc(hidden)]
     pub async fn is_email_suspended(&self, user: UserId) -> Result<bool, Error> {
         let recovery = self.recovery(user).await?;
         Ok(recovery.suspends(recovery.email))
     }
 
-    #[doc(hidden)]
     pub async fn is_export_suspended(&self, user: UserId) -> Result<bool, Error> {
         let recovery = self.recovery(user).await?;
         Ok(recovery.suspends(recovery.export))
     }
 
     /// The archive of the user's latest export, if that has finished.
-    #[doc(hidden)]
     pub async fn export_archive(&self, user: UserId) -> Result<Option<FileId>, Error> {
         let row = self.records().fetch::<ExportRow>(ExportRow::key_of(user)).await?;
         Ok(row.and_then(|(row, _)| row.file.filter(|_| row.state == ExportState::Ready)))
     }
 
     /// A new export's grant must not revive the links of the archive that it replaces. Errors: `NotFound`, `Forbidden`.
-    #[doc(hidden)]
     pub async fn check_export_link(&self, archive: FileId) -> Result<(), Error> {
         let (file, _) = self.records().fetch::<FileRecord>(FileRecord::key_of(archive)).await?.ok_or(Error::NotFound)?;
         if self.is_export_suspended(file.owner).await? {
@@ -81,7 +73,6 @@ impl Auth {
         self.export_archive(file.owner).await?.filter(|latest| *latest == archive).map(drop).ok_or(Error::NotFound)
     }
 
-    #[doc(hidden)]
     pub async fn erase_recovery(&self, user: UserId) -> Result<(), Error> {
         Ok(self.records().delete(AccountRecovery::key_of(user)).await?)
     }

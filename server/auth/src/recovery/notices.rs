@@ -27,14 +27,12 @@ struct Notice {
     change: CredentialChange,
 }
 
-#[doc(hidden)]
 pub fn notice_queue(host: Host) -> Queue {
     Queue::new(host, "credential_notices")
 }
 
 impl Auth {
     /// Must follow the change. `former` is an address that the change removed. A failure is only logged, since the change stands.
-    #[doc(hidden)]
     pub async fn notify_change(&self, user: UserId, kind: CredentialChangeKind, former: Option<String>) {
         if let Err(error) = Box::pin(self.try_notify(user, CredentialChange { kind, at: self.now() }, former)).await {
             tracing::warn!(%user, %error, "cannot notify a user of a change to their credentials");
@@ -67,7 +65,6 @@ impl Auth {
         Ok(())
     }
 
-    #[doc(hidden)]
     pub async fn verified_address(&self, user: UserId) -> Result<Option<String>, Error> {
         let account = self.records().fetch::<NotifyAccount>(NotifyAccount::key_of(user)).await?;
         Ok(account.and_then(|(account, _)| account.email).map(|email| email.address))
@@ -75,7 +72,6 @@ impl Auth {
 }
 
 /// Passes the jobs of [`notice_queue`] to the mail queue. An offline command can add to the former, but lacks the latter's key.
-#[doc(hidden)]
 pub struct NoticeMailer {
     pub auth: Auth,
     pub notifier: Arc<Notifier>,

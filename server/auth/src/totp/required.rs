@@ -43,7 +43,6 @@ impl Auth {
     }
 
     /// For an account with a password. Errors: `TotpSetupRequired`.
-    #[doc(hidden)]
     pub async fn check_enrolled(&self, user: UserId) -> Result<(), Error> {
         if self.lacks_required_totp(user).await? { Err(Error::of(ErrorCode::TotpSetupRequired)) } else { Ok(()) }
     }

@@ -105,25 +105,21 @@ impl Listener {
     }
 
     /// The backlog to request for the listening socket. The kernel may grant less.
-    #[doc(hidden)]
     pub fn backlog() -> u32 {
         BACKLOG_PER_CORE * cores()
     }
 
     /// Refuses connections beyond `budget`, and WebSockets while `is_hello_queue_full`. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn set_capacity(&self, budget: ConnectionBudget, is_hello_queue_full: impl Fn() -> bool + Send + Sync + 'static) {
         let _ = self.capacity.set(Capacity { budget, is_hello_queue_full: Box::new(is_hello_queue_full) });
     }
 
     /// Turns the HTTP fallback on. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn set_fallback(&self, fallback: Arc<Fallback>) {
         let _ = self.fallback.set(fallback);
     }
 
     /// The share of the connection budget that is in use.
-    #[doc(hidden)]
     pub fn budget_used(&self) -> f64 {
         let budget = self.budget();
         let share = |used: usize, max: usize| used as f64 / max.max(1) as f64;
@@ -131,7 +127,6 @@ impl Listener {
     }
 
     /// The open connections that are not WebSockets.
-    #[doc(hidden)]
     pub fn http_connections(&self) -> usize {
         self.workers.limits().http_connections_max - self.http_permits.available_permits()
     }
@@ -160,7 +155,6 @@ impl Listener {
     }
 
     /// Like [`Self::drain`], for as long as `is_unfit` is true.
-    #[doc(hidden)]
     pub fn set_unfit(&self, is_unfit: bool) {
         self.is_unfit.store(is_unfit, Ordering::Relaxed);
     }

@@ -51,7 +51,7 @@ impl Listener {
     pub(super) fn fallback_for(&self, request: &Request<Incoming>) -> Option<&Arc<Fallback>> {
         let rest = request.uri().path().strip_prefix(STREAM_PATH)?;
         let is_match = (rest.is_empty() || rest.starts_with('/')) && request.method() != Method::OPTIONS;
-        self.fallback.get().filter(|fallback| is_match && fallback.is_supported())
+        self.fallback.get().filter(|_| is_match)
     }
 
     pub(super) async fn handle_fallback(
@@ -78,7 +78,7 @@ impl Listener {
         });
         let headers = response.headers_mut();
         id.add_to_response(headers);
-        headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"));
+        headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-store, no-transform"));
         headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         headers.insert(VARY, HeaderValue::from_static("Origin"));
         if let Some(origin) = parts.headers.get(ORIGIN).filter(|_| is_allowed) {

@@ -39,8 +39,6 @@ const LARGE_BODIES_MAX: usize = 8;
 /// The cluster, as the fallback uses it.
 pub trait Peers: Send + Sync + 'static {
     fn local_node(&self) -> u64;
-    /// Whether every node can forward requests.
-    fn is_supported(&self) -> bool;
     /// Resolves to `None` if the node does not answer.
     fn forward(&self, node: u64, stream: String, request: FallbackRequest) -> BoxFuture<'static, Option<FallbackResponse>>;
 }
@@ -48,9 +46,6 @@ pub trait Peers: Send + Sync + 'static {
 impl Peers for Node {
     fn local_node(&self) -> u64 {
         self.id()
-    }
-    fn is_supported(&self) -> bool {
-        self.supports_fallback()
     }
     fn forward(&self, node: u64, stream: String, request: FallbackRequest) -> BoxFuture<'static, Option<FallbackResponse>> {
         let this = self.clone();
@@ -126,10 +121,6 @@ impl Fallback {
 
     pub fn stream_count(&self) -> usize {
         self.streams_max - self.stream_permits.available_permits()
-    }
-
-    pub(crate) fn is_supported(&self) -> bool {
-        self.peers.is_supported()
     }
 
     /// Returns `None` if the node holds as many streams as it may.

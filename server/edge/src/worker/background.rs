@@ -130,6 +130,8 @@ impl IoWorker {
                 | WorkerCommand::Greet { .. }
                 | WorkerCommand::Send { .. }
                 | WorkerCommand::Close { .. }
+                | WorkerCommand::Lease { .. }
+                | WorkerCommand::RevokeKey(_)
                 | WorkerCommand::Slowest { .. }
                 | WorkerCommand::Drain(_) => false,
             },

@@ -11,6 +11,7 @@ use super::{IoWorker, SCRATCH_BYTES};
 use crate::WorkerEvent;
 use crate::addresses::SocketKind;
 use crate::frame::write_close;
+use crate::leases::Scope;
 use crate::slab::Phase;
 use crate::workers::WorkerMode;
 
@@ -149,6 +150,7 @@ impl IoWorker {
                 self.leave(index, subscription.room);
             }
             self.attention.remove_connection(index);
+            self.leases.remove(index, Scope::Login);
             if self.slab.at(index).phase == Phase::Closed
                 && let Some(client) = self.slab.free(index)
             {

@@ -5,6 +5,7 @@ use schema::CloseCode;
 use super::IoWorker;
 use super::read::may_read;
 use crate::heartbeat::{Tick, Timer};
+use crate::leases::Scope;
 use crate::slab::{Entry, Phase};
 use crate::sweeps::Sweeps;
 use crate::workers::WorkerMode;
@@ -17,6 +18,7 @@ enum Expiry {
     DropSocket,
     SendHeartbeat,
     CloseUnlessAnswered,
+    Lease(Scope),
 }
 
 impl IoWorker {
@@ -71,6 +73,7 @@ impl IoWorker {
     fn expire(&mut self, index: u32, expiry: Expiry) {
         match expiry {
             Expiry::Close(code) => self.close(index, code),
+            Expiry::Lease(scope) => self.advance_lease(index, scope),
             Expiry::DropSocket => self.drop_socket(index, None),
             Expiry::SendHeartbeat => {
                 let entry = self.slab.at(index);
@@ -96,6 +99,12 @@ impl IoWorker {
 
     /// Returns a connection's earliest deadline and its action.
     fn next_deadline(&mut self, index: u32) -> Option<(Tick, Expiry)> {
+        let is_live = self.slab.at(index).phase == Phase::Live;
+        let lease = self.leases.next_due(index).filter(|_| is_live).map(|(at, scope)| (at, Expiry::Lease(scope)));
+        lease.into_iter().chain(self.socket_deadline(index)).min_by_key(|(at, _)| *at)
+    }
+
+    fn socket_deadline(&mut self, index: u32) -> Option<(Tick, Expiry)> {
         let now = self.now;
         let draining = self.draining;
         let limits = &self.shared.limits;

@@ -64,7 +64,7 @@ impl IoWorker {
         }
         let head = self.rooms.at(number).head;
         let kind = |events: &[EncodedEvent]| Kind::Chunk(Class::Durable { room: number, head: last_seq(events).unwrap_or(head) });
-        let bytes_max = self.shared.limits.joined_bytes_max;
+        let bytes_max = self.shared.limits.coalesce_bytes_max;
         if events.iter().all(|event| Feed::ALL.iter().all(|feed| feed.includes(event))) {
             return FrameBatch::split(events, None, bytes_max, kind);
         }

@@ -108,6 +108,7 @@ impl IoWorker {
             (ClientEvent::Unsubscribe(request), _) => {
                 self.commands.push(WorkerCommand::Viewer(ViewerCommand::Stop { connection, id: request.id, room: request.room }));
             }
+            (ClientEvent::Renew(request), _) => self.emit(WorkerEvent::Renew { connection, user, request }),
             (ClientEvent::Show(show), _) => self.show(index, show.rooms),
             (event, _) if self.views_room_of(index, &event) => {
                 self.emit(WorkerEvent::Viewer(ViewerEvent::Read { connection, format, event }));

@@ -18,6 +18,7 @@ mod drain;
 mod fan_out;
 mod feed;
 mod large_hello;
+mod leases;
 mod messages;
 mod moves;
 mod read;
@@ -41,6 +42,7 @@ use mio::{Events, Interest, Poll, Token};
 use schema::{CloseCode, ConnectionId, RoomId};
 
 use super::heartbeat::{Tick, Timer, Wheel};
+use super::leases::Leases;
 use super::metrics::WorkerMetrics;
 use super::read_window::ReadWindow;
 use super::recent::RecentRooms;
@@ -76,6 +78,7 @@ pub(super) struct IoWorker {
     rooms: Rooms,
     ticks: Ticks,
     attention: Attention,
+    leases: Leases,
     /// Changes in the numbers of viewers that `report_viewers` has not reported yet.
     viewer_changes: HashMap<RoomId, i32>,
     wheel: Wheel,
@@ -146,6 +149,7 @@ impl IoWorker {
             rooms: Rooms::default(),
             ticks: Ticks::default(),
             attention: Attention::default(),
+            leases: Leases::default(),
             viewer_changes: HashMap::new(),
             wheel: Wheel::new(Tick(0)),
             now: Tick(0),
@@ -270,7 +274,7 @@ impl IoWorker {
     fn register(&mut self, connection: NewConnection) {
         let NewConnection { socket, tls, format, level, recent, address, buffered, request } = connection;
         let fd = socket.as_raw_fd();
-        let client = ClientInfo { user: Default::default(), address, is_anonymous: false, is_focused: false };
+        let client = ClientInfo { user: Default::default(), address, is_anonymous: false, is_focused: false, key: None };
         let index = self.slab.insert(socket, format, client, self.now);
         self.recent_rooms.extend(recent.map(|count| (index, RecentRooms::new(count))));
         let entry = self.slab.at(index);

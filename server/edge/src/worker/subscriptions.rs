@@ -6,6 +6,7 @@ use schema::{ConnectionId, RoomId, UserId};
 use super::IoWorker;
 use super::attention::user_of;
 use crate::WorkerEvent;
+use crate::leases::Scope;
 use crate::rooms::Subscriber;
 use crate::slab::{Phase, Slab};
 
@@ -81,6 +82,9 @@ impl IoWorker {
     pub(super) fn end_role(&mut self, index: u32, room: RoomId, role: u32) {
         let Some((number, subscriber)) = self.subscriber_in(index, room).filter(|(_, subscriber)| subscriber.has(role)) else { return };
         self.send_held_events(room, number, index);
+        if role == Subscriber::VIEWER {
+            self.leases.remove(index, Scope::Viewer(number));
+        }
         if subscriber.has((Subscriber::MEMBER | Subscriber::VIEWER) & !role) {
             self.rooms.find(&mut self.slab, index, number).into_iter().for_each(|subscriber| subscriber.set(role, false));
             return self.count_viewers(room, -i32::from(role == Subscriber::VIEWER));
@@ -95,6 +99,7 @@ impl IoWorker {
 
     pub(super) fn leave(&mut self, index: u32, number: u32) {
         let is_viewer = self.rooms.find(&mut self.slab, index, number).is_some_and(|subscriber| subscriber.has(Subscriber::VIEWER));
+        self.leases.remove(index, Scope::Viewer(number));
         let Some(room) = self.rooms.leave(&mut self.slab, index, number) else { return };
         self.count_viewers(room, -i32::from(is_viewer));
         self.report_left(room);

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use actors::worker_queue::{EncodedEvent, ViewerCommand};
+use actors::worker_queue::{EncodedEvent, Lease, ViewerCommand};
 use schema::access::ViewerPolicy;
 use schema::client::{ClientEvent, Subscribe};
 use schema::limits::SUBSCRIPTIONS_MAX;
@@ -54,7 +54,7 @@ impl IoWorker {
     pub(super) fn admit_anonymous(&mut self, index: u32, event: &ClientEvent) -> Result<(), (ErrorCode, Option<u32>)> {
         match event {
             ClientEvent::Unsubscribe(_) => return Ok(()),
-            ClientEvent::Subscribe(_) => {}
+            ClientEvent::Subscribe(_) | ClientEvent::Renew(_) => {}
             ClientEvent::History(_) | ClientEvent::Messages(_) if self.views_room_of(index, event) => {}
             ClientEvent::History(_) | ClientEvent::Messages(_) => return Err((ErrorCode::NotFound, None)),
             _ => return Err((ErrorCode::Unauthenticated, None)),
@@ -75,7 +75,7 @@ impl IoWorker {
 
     pub(super) fn handle_viewer_command(&mut self, command: ViewerCommand) {
         match command {
-            ViewerCommand::Start { connection, id, has_token, subscribed } => self.start_viewing(connection, id, has_token, subscribed),
+            ViewerCommand::Start { connection, id, lease, subscribed } => self.start_viewing(connection, id, lease, subscribed),
             ViewerCommand::Stop { connection, id, room } => {
                 if let Some(index) = self.slab.find(connection) {
                     self.end_role(index, room, Subscriber::VIEWER);
@@ -92,7 +92,7 @@ impl IoWorker {
         }
     }
 
-    fn start_viewing(&mut self, connection: ConnectionId, id: u32, has_token: bool, subscribed: EncodedEvent) {
+    fn start_viewing(&mut self, connection: ConnectionId, id: u32, lease: Option<Lease>, subscribed: EncodedEvent) {
         let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("a subscription starts with `subscribed`") };
         let room = frame.room;
         let head = frame.head;
@@ -105,9 +105,13 @@ impl IoWorker {
         }
         let subscriber = self.subscribe(index, room);
         subscriber.set(Subscriber::VIEWER, true);
-        subscriber.set(Subscriber::TOKEN, has_token);
+        subscriber.set(Subscriber::TOKEN, lease.is_some());
         self.count_viewers(room, i32::from(!was_viewer));
-        let frames = vec![done(id, room, Some(head)), subscribed];
+        self.send_start(index, room, vec![done(id, room, Some(head)), subscribed]);
+        self.set_lease(connection, Some(room), lease.unwrap_or_default());
+    }
+
+    fn send_start(&mut self, index: u32, room: RoomId, frames: Vec<EncodedEvent>) {
         if self.slab.at(index).phase == Phase::Syncing {
             self.go_live(index, frames);
             // `subscribed` has no protocol level, so this is how an anonymous client learns that it need not ping.

@@ -77,6 +77,8 @@ impl IoWorker {
                 | WorkerCommand::Receipts(_)
                 | WorkerCommand::Page { .. }
                 | WorkerCommand::Close { .. }
+                | WorkerCommand::Lease { .. }
+                | WorkerCommand::RevokeKey(_)
                 | WorkerCommand::Slowest { .. }
                 | WorkerCommand::Traced { .. } => {
                     self.work_queue.push_back(Work::Command(command));
@@ -202,6 +204,8 @@ impl IoWorker {
                 }
             }
             WorkerCommand::Lose { room, code } => self.select(room, |_, _| true).into_iter().for_each(|index| self.close(index, code)),
+            WorkerCommand::Lease { connection, room, lease } => self.set_lease(connection, room, lease),
+            WorkerCommand::RevokeKey(key) => self.revoke_key(key),
             WorkerCommand::Slowest { bytes } => self.close_slowest(bytes),
             WorkerCommand::Traced { room, writing } => {
                 if let Some(writing) = self.ticks.hold_trace(room, writing) {

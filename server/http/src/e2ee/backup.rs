@@ -1,14 +1,15 @@
 //! The caller's encrypted key backup.
 
 use axum::Json;
+use axum::extract::State;
 use axum::http::StatusCode;
 use features::e2ee::KeyServer;
-use schema::rest::{AppendKeyBackup, CreateKeyBackup, CurrentKeyBackup, KeyBackup, KeyBackupPage};
+use schema::rest::{AppendKeyBackup, CreateKeyBackup, CurrentKeyBackup, KeyBackup, KeyBackupPage, Reauthentication};
 use serde::Deserialize;
 
-use crate::Problem;
 use crate::request::{Body, Caller, Params, QueryParams};
 use crate::service::Service;
+use crate::{Http, Problem};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -21,14 +22,25 @@ pub async fn show(Caller(who): Caller, Service(keys): Service<KeyServer>) -> Res
 }
 
 pub async fn create(
+    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<CreateKeyBackup>,
 ) -> Result<Json<KeyBackup>, Problem> {
-    Ok(Json(keys.create_backup(who.user, body).await?))
+    let replaces = keys.backup(who.user).await?.is_some();
+    if replaces {
+        http.0.auth.confirm_destruction(who, &body.proof.clone().unwrap_or_default()).await?;
+    }
+    Ok(Json(keys.create_backup(who.user, body, replaces).await?))
 }
 
-pub async fn delete(Caller(who): Caller, Service(keys): Service<KeyServer>) -> Result<StatusCode, Problem> {
+pub async fn delete(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    Body(proof): Body<Reauthentication>,
+) -> Result<StatusCode, Problem> {
+    http.0.auth.confirm_destruction(who, &proof).await?;
     keys.delete_backup(who.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -45,10 +45,14 @@ pub async fn send(
 }
 
 pub async fn put_identity(
+    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<PutKeyIdentity>,
 ) -> Result<StatusCode, Problem> {
+    if body.replace {
+        http.0.auth.confirm_destruction(who, &body.proof.clone().unwrap_or_default()).await?;
+    }
     keys.put_identity(who.user, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }

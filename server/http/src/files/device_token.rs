@@ -29,6 +29,9 @@ pub async fn create(
     }
     http.0.auth.require_ceiling(who, Ceiling::Full).await?;
     http.0.auth.reauthenticate(who, &proof).await?;
-    let signed_in = http.0.auth.start_login(who.user, client.origin(DeviceId::default(), "File sync".to_owned())).await?;
+    let auth = &http.0.auth;
+    let origin = client.origin(DeviceId::default(), "File sync".to_owned());
+    let signed_in =
+        if security.password { auth.start_login(who.user, origin).await? } else { auth.start_provider_login(who.user, origin).await? };
     Ok(Json(DeviceToken { refresh: signed_in.refresh }))
 }

@@ -44,7 +44,7 @@ pub async fn serve(
     }
     let max_age = link.expires.saturating_sub(features::now_ms() / 1000);
     // A cached export would outlast its suspension.
-    let caching = if is_export { "no-store".to_owned() } else { format!("public, max-age={max_age}, immutable") };
+    let caching = if is_export { "private, no-store".to_owned() } else { format!("public, max-age={max_age}, immutable") };
     respond(&files, &content, link.download, &caching, &method, &headers).await
 }
 

@@ -77,7 +77,7 @@ pub(super) async fn sign_in(
     user: UserId,
     vouched: &Vouched,
 ) -> Result<Response, Problem> {
-    let signed_in = http.0.auth.start_login(user, origin).await?;
+    let signed_in = http.0.auth.start_provider_login(user, origin).await?;
     super::recheck(http, signed_in.identity, vouched).await?;
     Ok(tokens(http, client, signed_in, !client.is_native))
 }

@@ -58,6 +58,8 @@ pub async fn post(
     header: Key,
     Batch(FullMessageBatch { messages, ordered }): Batch<FullMessageBatch>,
 ) -> Result<Json<BatchResults>, Problem> {
+    // History that is stored after a gap cannot be put in order later.
+    let ordered = ordered.unwrap_or_else(|| messages.iter().any(|message| message.origin.is_some()));
     let resolver = Resolver::new(&http, &key)?;
     let authors = find_authors(&http, &api, &resolver, &messages).await?;
     let mut results = vec![BatchResult { seq: None, error: None }; messages.len()];

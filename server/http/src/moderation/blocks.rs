@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::Blocks;
+use features::tenants::Tenants;
 use schema::UserId;
 use schema::rest::BlockedUsers;
 
@@ -16,7 +17,11 @@ pub async fn list(Caller(who): Caller, Service(blocks): Service<Blocks>) -> Resu
 }
 
 pub async fn block(State(http): State<Http>, Caller(who): Caller, Params(other): Params<UserId>) -> Result<StatusCode, Problem> {
-    tenants::require_visible(&http, who, other).await?;
+    // Whoever can contact or watch the caller can be blocked, even with a hidden profile.
+    let is_restricted = http.service::<Tenants>()?.sees_only_contacts(who.user).await?;
+    if is_restricted && !http.service::<Blocks>()?.share_open_presence(who.user, other).await? {
+        tenants::require_visible(&http, who, other).await?;
+    }
     set(&http, who.user, other, true).await
 }
 

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use schema::authz::Action;
 use schema::rest::{
     FullCreatePushSubscription, FullPushSubscriptionInfo, FullPushSubscriptions, NotifyCapabilities, NotifyExplanation, PushTestResult,
@@ -13,7 +13,7 @@ use serde::Deserialize;
 use store::ephemeral::Budget;
 
 use super::Notifications;
-use crate::request::{Body, Caller, Params, QueryParams};
+use crate::request::{Body, Caller, Params, QueryParams, bearer};
 use crate::service::Service;
 use crate::{Http, Problem};
 
@@ -28,11 +28,15 @@ pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Resu
 }
 
 pub async fn subscribe(
+    State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
+    headers: HeaderMap,
     Body(request): Body<FullCreatePushSubscription>,
 ) -> Result<Json<FullPushSubscriptionInfo>, Problem> {
-    Ok(Json(notifier.add_subscription(who.user, who.login, request).await?))
+    let token = bearer(&headers).ok_or(ErrorCode::Unauthenticated)?;
+    let key = http.0.auth.check_access(token).await?.lease.key;
+    Ok(Json(notifier.add_subscription(who.user, who.login, key, request).await?))
 }
 
 pub async fn unsubscribe(Caller(who): Caller, Service(notifier): Notifications, Params(id): Params<String>) -> Result<StatusCode, Problem> {

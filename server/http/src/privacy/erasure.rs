@@ -3,7 +3,6 @@
 use axum::Json;
 use axum::extract::State;
 use features::privacy::Erasures;
-use schema::record::Ceiling;
 use schema::rest::{ErasureReceipt, ErasureReceipts, ErasureRequester, Reauthentication};
 use schema::{ErrorCode, UserId};
 
@@ -20,8 +19,7 @@ pub async fn erase_own(
     Service(erasures): Service<Erasures>,
     Body(proof): Body<Reauthentication>,
 ) -> Response {
-    http.0.auth.require_ceiling(who, Ceiling::Erase).await?;
-    http.0.auth.reauthenticate(who, &proof).await?;
+    http.0.auth.confirm_destruction(who, &proof).await?;
     if http.0.auth.is_last_administrator(who.user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, "you are the only administrator; make another user an administrator first"));
     }

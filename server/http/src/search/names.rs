@@ -3,7 +3,7 @@
 use std::slice::from_ref;
 
 use features::search::{Condition, Expression, Filter, normalize};
-use hubbub_auth::{Identity, UserOrder, UserQuery, check_username, profile_of};
+use hubbub_auth::{Identity, check_username, profile_of};
 use schema::future::boxed;
 use schema::rest::{Profile, SearchRoom};
 use schema::server::RoomState;
@@ -35,8 +35,7 @@ impl<'a> Names<'a> {
         if text.len() > TEXT_BYTES_MAX || normalize(&text).trim().is_empty() {
             return Ok(Vec::new());
         }
-        let among = directory::visible_users(self.http, self.caller, None, &text).await?;
-        let users = self.http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;
+        let users = Box::pin(directory::search(self.http, self.caller, None, &text, limit)).await?;
         Ok(users.into_iter().map(profile_of).collect())
     }
 

@@ -7,12 +7,13 @@ use tracing_subscriber::{Registry, reload};
 
 use super::Error;
 
-/// Levels for noisy targets that the filter does not name: ractor's spans at INFO double the cost of a send, Raft logs every step, and the
-/// database driver logs every connection.
-const TARGET_DEFAULTS: [(&str, &str); 3] = [("ractor", "warn"), store::cql::DRIVER_LOG_FILTER, cluster::membership::OPENRAFT_LOG_FILTER];
+/// The target of the warning with the set-up link. A new installation needs it, so it is logged at every level.
+pub const SETUP_LINK_TARGET: &str = "hubbub::setup_link";
 
-/// Filters may name these crates by their released targets: `hubbub::http` stands for `hubbub_http`.
-const SERVER_CRATES: [&str; 7] = ["admin", "auth", "backup", "config", "edge", "http", "telemetry"];
+/// Levels for targets that the filter does not name. The first three are noisy: ractor's spans at INFO double the cost of a send, Raft
+/// logs every step, and the database driver logs every connection.
+const TARGET_DEFAULTS: [(&str, &str); 4] =
+    [("ractor", "warn"), store::cql::DRIVER_LOG_FILTER, cluster::membership::OPENRAFT_LOG_FILTER, (SETUP_LINK_TARGET, "warn")];
 
 pub(super) type Handle = reload::Handle<EnvFilter, Registry>;
 
@@ -48,9 +49,7 @@ pub(super) fn filter(level: &str) -> Result<EnvFilter, Error> {
         return Err(refused());
     }
     let unnamed = TARGET_DEFAULTS.iter().filter(|(target, _)| !level.contains(target)).map(|(target, level)| format!(",{target}={level}"));
-    let renamed =
-        SERVER_CRATES.iter().fold(level.to_owned(), |text, name| text.replace(&format!("hubbub::{name}"), &format!("hubbub_{name}")));
-    let text: String = std::iter::once(renamed).chain(unnamed).collect();
+    let text: String = std::iter::once(level.to_owned()).chain(unnamed).collect();
     // `EnvFilter` would treat any bare word as a target name, so only levels are accepted as bare words.
     let is_valid = level.split(',').all(|word| word.contains('=') || word.trim().parse::<tracing::Level>().is_ok() || word == "off");
     if !is_valid {
@@ -72,18 +71,5 @@ mod tests {
         for level in ["", "infoo", "info,,", "hubbub=loud", "x y"] {
             assert!(filter(level).is_err(), "{level}");
         }
-    }
-
-    #[test]
-    fn released_targets_select_the_server_crates() {
-        use tracing_subscriber::layer::SubscriberExt;
-
-        let logs_debug = |level| {
-            let subscriber = Registry::default().with(filter(level).unwrap());
-            tracing::subscriber::with_default(subscriber, || tracing::enabled!(tracing::Level::DEBUG))
-        };
-        assert!(logs_debug("warn,hubbub=debug"));
-        assert!(logs_debug("warn,hubbub::telemetry::logs=debug"));
-        assert!(!logs_debug("warn,hubbub::http=debug"));
     }
 }

@@ -27,11 +27,9 @@ use self::queue::Queue;
 use self::repeats::Repeats;
 use self::reports::Reports;
 
-pub use crate::compat::aliases::telemetry_logs::*;
 pub use config::{Log, LogFormat};
 pub use context::{LogContext, RequestId};
-pub use level::{check, level, set_level};
-#[doc(hidden)]
+pub use level::{SETUP_LINK_TARGET, check, level, set_level};
 pub use reports::probe as probe_dsn;
 pub use reports::{check as check_dsn, set_node_id};
 
@@ -57,7 +55,6 @@ pub enum Error {
 }
 
 /// Like [`start`], for a server: logging never blocks, and the process must call [`flush`] before it exits.
-#[doc(hidden)]
 pub fn start_queued(log: &Log) -> anyhow::Result<()> {
     if !level::has_handle() {
         let _ = QUEUE.set(Queue::start(std::io::stderr(), QUEUE_BYTES_MAX)?);
@@ -66,7 +63,6 @@ pub fn start_queued(log: &Log) -> anyhow::Result<()> {
 }
 
 /// Prints a last line to stderr, after the queued log. A server waits for at most two seconds.
-#[doc(hidden)]
 pub fn print_last(line: &str) {
     match QUEUE.get() {
         Some(queue) => queue.write_last(format!("{line}\n").as_bytes()),

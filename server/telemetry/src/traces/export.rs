@@ -52,7 +52,6 @@ impl Collector {
     }
 
     /// Sends a request without spans.
-    #[doc(hidden)]
     pub async fn probe(&self) -> Result<(), String> {
         self.send(Bytes::from_static(br#"{"resourceSpans":[]}"#)).await
     }

@@ -7,8 +7,6 @@ use schema::peer::trace::Step;
 
 use crate::date_time;
 
-pub use crate::compat::aliases::telemetry_traces_journey::*;
-
 pub const NOT_TRACED: &str = "no trace found: the message was not sampled or its trace was evicted; identify a message as ROOM-ID/SEQ, or trace a room's new \
  messages with `hubbub trace --room ROOM-ID`";
 

@@ -5,7 +5,6 @@ pub mod journey;
 mod otlp;
 pub mod traceparent;
 
-#[doc(hidden)]
 pub use export::export_counters;
 pub use export::{Collector, export};
 pub use otlp::root;

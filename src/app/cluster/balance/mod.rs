@@ -31,7 +31,7 @@ use balancer::{Balancer, Moves, REPORTED_MIN, Report, choose_target};
 const COORDINATOR_SLOT: SlotId = SlotId(0);
 const REPORT_TOPIC: &str = "connections.report";
 const MOVES_TOPIC: &str = "connections.moves";
-/// Directly precedes the moves. It is a notice of its own, because 0.5.0 would reject moves in any other form.
+/// Directly precedes the moves.
 const TARGETS_TOPIC: &str = "connections.targets";
 const ROUND: Duration = Duration::from_secs(5);
 /// A round's moves are spread over this many steps.

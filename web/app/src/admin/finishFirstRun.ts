@@ -9,11 +9,11 @@ const RETRY_AFTER_MS = [500, 1_500, 4_000];
 export async function finishFirstRun(api: Pick<ManagementApi, 'updateServerSettings'>, user: UserId): Promise<void> {
   for (let attempt = 0; isFirstRun(user); attempt++) {
     try {
-      await api.updateServerSettings({ message_requests: true, require_recent_sign_in: true, signup: 'invite' });
+      await api.updateServerSettings({ message_requests: true, require_recent_sign_in: true });
       clearFirstRun();
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      // Another sign-up won the race to become the administrator.
+      // The user gave an ordinary invitation in place of the set-up link.
       if (error.code === 'forbidden') return clearFirstRun();
       const delay = RETRY_AFTER_MS[attempt];
       if (!error.temporary || delay === undefined) throw error;

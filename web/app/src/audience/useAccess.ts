@@ -8,22 +8,18 @@ import { useEngine } from '../model/use';
 import { useLoad, type Loaded } from '../model/useLoad';
 import { canHaveViewers } from './access';
 
-const OPEN_ROOMS_LEVEL = 4;
-
 const useOpenRooms = create<Record<RoomId, boolean>>(() => ({}));
 
 /** What `useAccess` last loaded. The room on the screen always has a `useAccess` mounted. */
 export const useIsOpen = (room: RoomId): boolean => useOpenRooms((rooms) => rooms[room] === true);
 
-/** The data is null until the client has connected, and where the room or the server cannot have viewers. */
+/** The data is null until the client has connected, and where the room cannot have viewers. */
 export function useAccess(state: RoomState): Loaded<RoomAccessSettings | null> {
   const { client } = useEngine();
   const api = useApi(AudienceApi);
   const { room } = state;
   const applies = canHaveViewers(state);
-  const access = useLoad(`${room} ${applies}`, () =>
-    applies && (client.ready?.level ?? 0) >= OPEN_ROOMS_LEVEL ? api.access(room) : Promise.resolve(null),
-  );
+  const access = useLoad(`${room} ${applies}`, () => (applies && client.ready ? api.access(room) : Promise.resolve(null)));
   const viewers = access.data?.viewers;
   useEffect(() => {
     if (viewers) useOpenRooms.setState({ [room]: viewers !== 'closed' });

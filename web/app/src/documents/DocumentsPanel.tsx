@@ -16,11 +16,7 @@ import { createDocument } from './createDocument';
 import { useDocuments } from './useDocuments';
 
 export default function DocumentsPanel({ view }: { view: View }): ReactNode {
-  const { state } = view.room;
-  return state.encrypted_since ? <p className="p-2.5 text-sm text-ink-2">{t('encrypted')}</p> : <Documents room={state.room} />;
-}
-
-function Documents({ room }: { room: string }): ReactNode {
+  const { room, encrypted_since: encrypted } = view.room.state;
   const { client } = useEngine();
   const api = useApi(DocumentsApi);
   const list = useDocuments(room);
@@ -29,7 +25,8 @@ function Documents({ room }: { room: string }): ReactNode {
   const create = async (): Promise<void> => go(`/r/${room}/documents/${await createDocument(client, api, room)}`);
   return (
     <div className="space-y-2">
-      {list.data?.can_edit && (
+      {encrypted && <p className="p-2.5 text-sm text-ink-2">{t('encrypted')}</p>}
+      {list.data?.can_edit && !encrypted && (
         <button type="button" className="btn btn-quiet w-full" disabled={busy} onClick={() => void run(create, { too_long: t('tooMany') })}>
           <Icon name="plus" size={18} />
           {t('new')}

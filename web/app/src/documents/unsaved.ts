@@ -2,10 +2,9 @@
 
 import { uuidv7 } from '@hubbub/sdk';
 import type { SharedDocument } from '@hubbub/sdk/documents';
-import { openDB, type IDBPDatabase } from 'idb';
-import { DOCUMENTS_DATABASE, unsent } from '../model/unsent';
+import type { IDBPDatabase } from 'idb';
+import { DOCUMENTS_STORE as STORE, openUnsavedDocuments, unsent } from '../model/unsent';
 
-const STORE = 'unsaved';
 /** Changes that are confirmed sooner never reach the disk. */
 const DELAY_MS = 300;
 
@@ -56,7 +55,7 @@ export class UnsavedCopy {
   private enqueue(work: (database: IDBPDatabase) => Promise<void>): void {
     const run = async (): Promise<void> => {
       if (unsent.user !== this.user) return;
-      const database = await openDB(DOCUMENTS_DATABASE, 1, { upgrade: (created) => void created.createObjectStore(STORE) });
+      const database = await openUnsavedDocuments();
       await work(database).finally(() => database.close());
     };
     this.queue = this.queue.then(run).catch((error: unknown) => console.warn('cannot store unsaved document changes', error));

@@ -1,8 +1,10 @@
 // Creates a recovery key, or unlocks this device with it or with another device.
 
+import type { Reauthentication } from '@hubbub/sdk';
 import { useState, type FormEvent, type ReactNode } from 'react';
-import { useConfirm } from '../components/Confirm';
+import { Dialog } from '../components/Dialog';
 import { ErrorText, Field, Notice, submitted } from '../components/Form';
+import { ReauthenticateForm } from '../identity/ReauthenticateForm';
 import { copyText } from '../model/clipboard';
 import { getApp } from '../model/state';
 import { useBusy } from '../rooms/useBusy';
@@ -12,22 +14,16 @@ import { call, useSession, type KeyStatus } from './session';
 
 export default function Recovery(): ReactNode {
   const { status, problem } = useSession();
-  const [created, setCreated] = useState<string | null>(null);
-  const [dialog, confirm] = useConfirm();
+  const [proposed, setProposed] = useState<{ key: string; replaces: boolean } | null>(null);
+  const [isResetting, setResetting] = useState(false);
   const { busy, error, run } = useBusy();
-  if (created) return <NewKey value={created} onSaved={() => setCreated(null)} />;
+  if (proposed) return <NewKey value={proposed.key} replaces={proposed.replaces} onDone={() => setProposed(null)} />;
   if (problem) return <ErrorText>{t(`problem.${problem}`)}</ErrorText>;
   if (!status) return <Notice>{t('starting')}</Notice>;
-  const create = (): Promise<void> => call('createRecoveryKey').then(setCreated);
-  const danger = (name: 'replace' | 'reset', onConfirm: () => Promise<void>): ReactNode => (
-    <button
-      type="button"
-      className="btn btn-danger"
-      onClick={() => confirm({ title: t(name), text: t(`${name}.text`), action: t(name), danger: true, onConfirm })}
-    >
-      {t(name)}
-    </button>
-  );
+  const propose = (): void =>
+    void run(async () =>
+      setProposed({ key: (await import('@hubbub/sdk/e2ee')).generateRecoveryKey(), replaces: status.backup !== 'none' }),
+    );
   return (
     <div className="space-y-4">
       {!status.signed || status.backup === 'locked' ? (
@@ -37,17 +33,32 @@ export default function Recovery(): ReactNode {
       ) : (
         <>
           <p className="text-sm text-ink-2">{t('recovery.why')}</p>
-          <ErrorText>{error}</ErrorText>
-          <button type="button" className="btn btn-accent" disabled={busy} onClick={() => void run(create)}>
+          <button type="button" className="btn btn-accent" disabled={busy} onClick={propose}>
             {t('recovery.create')}
           </button>
         </>
       )}
+      <ErrorText>{error}</ErrorText>
       <div className="flex flex-wrap gap-2 border-t border-line pt-4">
-        {status.signed && status.backup !== 'none' && danger('replace', create)}
-        {danger('reset', () => call('resetIdentity'))}
+        {status.signed && status.backup !== 'none' && (
+          <button type="button" className="btn btn-danger" disabled={busy} onClick={propose}>
+            {t('replace')}
+          </button>
+        )}
+        <button type="button" className="btn btn-danger" onClick={() => setResetting(true)}>
+          {t('reset')}
+        </button>
       </div>
-      {dialog}
+      {isResetting && (
+        <Dialog title={t('reset')} onClose={() => setResetting(false)}>
+          <p className="mb-4 text-sm text-ink-2">{t('reset.text')}</p>
+          <ReauthenticateForm
+            danger
+            action={t('reset')}
+            onConfirm={(proof) => call('resetIdentity', proof).then(() => setResetting(false))}
+          />
+        </Dialog>
+      )}
     </div>
   );
 }
@@ -94,7 +105,10 @@ function Unlock({ status }: { status: KeyStatus }): ReactNode {
   );
 }
 
-function NewKey({ value, onSaved }: { value: string; onSaved: () => void }): ReactNode {
+/** The key takes effect only when the user says that they have saved it, so leaving this screen loses nothing. */
+function NewKey({ value, replaces, onDone }: { value: string; replaces: boolean; onDone: () => void }): ReactNode {
+  const { busy, error, run } = useBusy();
+  const activate = (proof?: Reauthentication): Promise<void> => call('createRecoveryKey', { key: value, proof }).then(onDone);
   const [copied, setCopied] = useState<boolean | null>(null);
   return (
     <div className="space-y-4">
@@ -107,7 +121,7 @@ function NewKey({ value, onSaved }: { value: string; onSaved: () => void }): Rea
       >
         {value}
       </output>
-      <ErrorText>{copied === false && say('message.copyFailed')}</ErrorText>
+      <ErrorText>{error ?? (copied === false && say('message.copyFailed'))}</ErrorText>
       <div className="flex flex-wrap justify-end gap-2">
         <button
           type="button"
@@ -122,10 +136,18 @@ function NewKey({ value, onSaved }: { value: string; onSaved: () => void }): Rea
         >
           {copied ? say('link.copied') : t('recovery.copy')}
         </button>
-        <button type="button" className="btn btn-accent" onClick={onSaved}>
-          {t('recovery.saved')}
-        </button>
+        {!replaces && (
+          <button type="button" className="btn btn-accent" disabled={busy} onClick={() => void run(() => activate())}>
+            {t('recovery.saved')}
+          </button>
+        )}
       </div>
+      {replaces && (
+        <>
+          <p className="border-t border-line pt-4 text-sm text-ink-2">{t('replace.text')}</p>
+          <ReauthenticateForm action={t('recovery.saved')} onConfirm={activate} />
+        </>
+      )}
     </div>
   );
 }

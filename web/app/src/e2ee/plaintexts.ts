@@ -1,7 +1,7 @@
 // Decrypted messages, in memory only. Room logs and the browser's cache hold ciphertext.
 
 import { fallbackText, messageOf, type Edit, type Entry, type Event } from '@hubbub/sdk';
-import type { Decrypted } from '@hubbub/sdk/e2ee';
+import type { Decrypted, EncryptionStatus, Failure } from '@hubbub/sdk/e2ee';
 import type { Content } from '../model/message';
 import { LATER } from '../model/overlay';
 import { getApp } from '../model/state';
@@ -23,6 +23,8 @@ const OUTGOING_MAX = 1_000;
 /** Results within this time cause one render. */
 const NOTIFY_MS = 10;
 
+const KEY_FAILURES: string[] = ['before_join', 'before_device', 'key_pending'] satisfies Failure[];
+
 const keyOf = ({ room, seq }: Event): string => `${room}/${seq}`;
 const isWarning = (trust: string): trust is 'unsigned_device' | 'identity_changed' =>
   trust === 'unsigned_device' || trust === 'identity_changed';
@@ -39,21 +41,25 @@ export class Plaintexts {
   constructor(
     private readonly decrypt: Decrypt,
     private readonly onChange: () => void,
+    private readonly backup: () => EncryptionStatus['backup'] | undefined,
   ) {}
 
   /** The content as far as it is known now. `onChange` follows when more is known. */
   reveal(event: Event, edit: Edit | undefined): Content {
     const message = messageOf(event);
     const original = message?.encrypted ? this.lookUp(event) : unencrypted(event.room, event.seq, message ?? { text: '' });
-    const latest = !edit ? original : edit.event ? this.lookUp(edit.event, event) : unencrypted(event.room, edit.seq, edit);
-    if ('failure' in latest) return { text: t(`failure.${latest.failure}`), imported: false, unreadable: true, attachments: [] };
+    const edited = !edit ? original : edit.event ? this.lookUp(edit.event, event) : unencrypted(event.room, edit.seq, edit);
+    // Someone who was away during an edit keeps the text that they could read.
+    const isOutdated = 'content' in original && 'failure' in edited && KEY_FAILURES.includes(edited.failure);
+    const latest = isOutdated ? original : edited;
+    if ('failure' in latest) return { text: this.explain(latest.failure), imported: false, unreadable: true, attachments: [] };
     const attachments = ('content' in original && original.content.attachments) || [];
     return {
       text: latest.content.text || fallbackText(attachments),
       imported: !edit && message?.origin != null && !message.converted,
       attachments,
       note: latest.trust === 'unconfirmed' ? t('trust.unconfirmed') : undefined,
-      warning: isWarning(latest.trust) ? t(`trust.${latest.trust}`) : undefined,
+      warning: isWarning(latest.trust) ? t(`trust.${latest.trust}`) : isOutdated ? t('editUnreadable') : undefined,
     };
   }
 
@@ -78,6 +84,12 @@ export class Plaintexts {
     for (const cached of this.cache.values())
       cached.stale = 'failure' in cached.result || !['verified', 'unverified'].includes(cached.result.trust);
     this.notify();
+  }
+
+  /** A recovery key helps only while there is a backup that this device has not opened. */
+  private explain(failure: Extract<Result, { failure: string }>['failure']): string {
+    const backup = failure === 'before_device' && this.backup();
+    return t(backup === 'active' ? 'failure.not_in_backup' : backup === 'none' ? 'failure.no_backup' : `failure.${failure}`);
   }
 
   private lookUp(event: Event, original?: Event): Result {

@@ -1,9 +1,9 @@
-// Opens this browser's keys while a user is signed in, and deletes them afterwards.
+// Opens this browser's keys while a user is signed in, and deletes them once they are discarded.
 
 import type { Client } from '@hubbub/sdk';
 import type { SharedEncryption, SharedMethods, VerificationState } from '@hubbub/sdk/e2ee';
 import { create } from 'zustand';
-import { encryptedRooms, KEY_STORE_ITEM, useEncryptionHooks } from '../model/encryption';
+import { encryptedRooms, KEY_STORE_ITEM, KEYS_DISCARDED_ITEM, useEncryptionHooks } from '../model/encryption';
 import { getApp, useApp } from '../model/state';
 import { Plaintexts } from './plaintexts';
 
@@ -26,6 +26,15 @@ export const showDialog = (dialog: SessionState['dialog']): void => useSession.s
 
 const exclusively = (act: () => Promise<void>): Promise<void> => navigator.locks.request('hubbub.keys', act);
 const ignore = (): void => undefined;
+const hasKeys = (storeName: string): boolean =>
+  localStorage.getItem(KEY_STORE_ITEM) === storeName && !localStorage.getItem(KEYS_DISCARDED_ITEM);
+
+/** The caller holds the lock. */
+async function deleteKeys(): Promise<void> {
+  const storeName = localStorage.getItem(KEY_STORE_ITEM);
+  if (storeName) await (await import('@hubbub/sdk/e2ee')).deleteKeyStore(storeName);
+  for (const item of [KEY_STORE_ITEM, KEYS_DISCARDED_ITEM]) localStorage.removeItem(item);
+}
 
 class Session {
   readonly plaintexts: Plaintexts;
@@ -33,12 +42,16 @@ class Session {
   private readonly subscriptions: (() => void)[] = [];
   private firstSync?: Promise<void>;
 
-  constructor(client: Client) {
+  constructor(
+    client: Client,
+    readonly storeName: string,
+  ) {
     this.shared = this.open(client);
     this.shared.catch(() => this.update({ problem: isSecureContext ? 'failed' : 'insecure' }));
     this.plaintexts = new Plaintexts(
       async (event, original) => (await this.shared).call('decrypt', event, original),
       () => useEncryptionHooks.setState({}),
+      () => useSession.getState().status?.backup,
     );
     this.subscriptions.push(client.outbox.on('change', (entries) => this.plaintexts.expect(entries)));
   }
@@ -51,8 +64,7 @@ class Session {
 
   private async open(client: Client): Promise<SharedEncryption> {
     if (!isSecureContext) throw new Error('encryption needs HTTPS');
-    const storeName = `hubbub-keys-${getApp().me}`;
-    localStorage.setItem(KEY_STORE_ITEM, storeName);
+    const { storeName } = this;
     const sdk = await import('@hubbub/sdk/e2ee');
     const channel = new BroadcastChannel(storeName);
     const shared = new sdk.SharedEncryption({
@@ -60,7 +72,11 @@ class Session {
         post: (message) => channel.postMessage(message),
         listen: (receive) => (channel.onmessage = ({ data }): void => receive(data)),
       },
-      open: () => sdk.Encryption.open(client, { storeName }),
+      open: async () => {
+        if (!hasKeys(storeName)) await deleteKeys();
+        localStorage.setItem(KEY_STORE_ITEM, storeName);
+        return sdk.Encryption.open(client, { storeName });
+      },
       lock: exclusively,
     });
     this.listen(shared);
@@ -80,7 +96,11 @@ class Session {
     shared.on('verification', () => void shared.call('verification').then((verification) => this.update({ verification }), ignore));
     shared.on('status', () => {
       this.readStatus(shared).then(
-        (status) => this.update({ status, problem: undefined }),
+        (status) => {
+          const hasChanged = status.backup !== useSession.getState().status?.backup;
+          this.update({ status, problem: undefined });
+          if (hasChanged) this.plaintexts.recheck();
+        },
         () => this.update({ problem: 'failed' }),
       );
     });
@@ -114,22 +134,24 @@ export async function call<Name extends keyof SharedMethods>(
 }
 
 export function startSession(client: Client): void {
-  if (useSession.getState().session || (encryptedRooms().length === 0 && !localStorage.getItem(KEY_STORE_ITEM))) return;
-  const session = new Session(client);
+  const storeName = `hubbub-keys-${getApp().me}`;
+  if (useSession.getState().session?.storeName === storeName) return;
+  endSession();
+  if (encryptedRooms().length === 0 && !hasKeys(storeName)) return;
+  const session = new Session(client, storeName);
   useSession.setState({ session });
   useEncryptionHooks.setState({ reveal: (event, edit) => session.plaintexts.reveal(event, edit), signOut: () => showDialog('signOut') });
 }
 
-/** If the page closes first, the next load of the sign-in screen deletes the keys. */
-export async function endSession(): Promise<void> {
+export function endSession(): void {
   const { session } = useSession.getState();
   useSession.setState(useSession.getInitialState(), true);
   useEncryptionHooks.setState({}, true);
   void session?.close();
-  const storeName = localStorage.getItem(KEY_STORE_ITEM);
-  if (!storeName) return;
-  await exclusively(async () => {
-    await (await import('@hubbub/sdk/e2ee')).deleteKeyStore(storeName);
-    if (!useSession.getState().session) localStorage.removeItem(KEY_STORE_ITEM);
-  });
+}
+
+/** Waits until no tab has the keys open. If the page closes first, the next one deletes them. */
+export async function deleteDiscardedKeys(): Promise<void> {
+  const isDiscarded = (): boolean => localStorage.getItem(KEYS_DISCARDED_ITEM) !== null;
+  if (isDiscarded()) await exclusively(async () => (isDiscarded() ? deleteKeys() : undefined));
 }

@@ -3,6 +3,7 @@
 import type { Feature } from '../room/extensions';
 import { optional } from '../shell/lazy';
 import { say } from '../words';
+import { checkFiles } from './checkFiles';
 import { AttachMenu, Attachments, CustomEmojiGrid, EmojiText, FilesPanel, Picture, UploadTray, Viewer } from './slots';
 import { isFallbackText, isStaged, sendWithFiles, useFiles } from './store';
 
@@ -26,4 +27,5 @@ export const files: Feature = {
     sendWithFiles,
     useCustomEmoji: () => useFiles(({ emoji }) => emoji),
   },
+  beforeSend: checkFiles,
 };

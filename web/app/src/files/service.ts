@@ -1,6 +1,6 @@
 // Creates the file services once per page, passes them the server's signals, and resets them at sign-out.
 
-import { FileCache, FilesApi, watchSignal } from '@hubbub/sdk';
+import { FileCache, FilesApi, watchSignal, type Entry } from '@hubbub/sdk';
 import { pictureCache, type LookupCache } from '@hubbub/sdk/browser';
 import { useCallback, useSyncExternalStore } from 'react';
 import type { Engine } from '../model/engine';
@@ -8,7 +8,6 @@ import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
 import { DecryptedFiles } from './encrypted';
-import { isRefusedRepeat } from './postOnce';
 import { UploadQueue } from './uploadQueue';
 
 interface FileService {
@@ -22,12 +21,16 @@ interface FileService {
 
 let service: FileService | undefined;
 
+/** A repeat has uploaded its files again, under new IDs. If the server has the first attempt, it therefore reports a conflict. */
+const isRefusedRepeat = ({ act, error }: Entry): boolean =>
+  error?.code === 'id_conflict' && 'post' in act && act.post.attachments !== undefined;
+
 function serviceOf(engine: Engine): FileService {
   if (service) return service;
-  const { client, outboxStore } = engine;
+  const { client } = engine;
   const api = new FilesApi(client.auth);
   const parts = {
-    uploads: new UploadQueue(client, api, outboxStore),
+    uploads: new UploadQueue(client, api),
     files: new FileCache(api),
     decrypted: new DecryptedFiles(),
     pictures: pictureCache(client, api),

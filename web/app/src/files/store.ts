@@ -1,4 +1,4 @@
-// The state of uploads and custom emoji. Only this file, `slots.tsx` and `guardPosts.ts` are part of the first load.
+// The state of uploads and custom emoji. Only this file, `slots.tsx` and `checkFiles.ts` are part of the first load.
 
 import { fallbackText, type Attachment, type CustomEmoji, type FileId, type OutgoingMessage, type RoomId } from '@hubbub/sdk';
 import type { EncryptedFile } from '@hubbub/sdk/e2ee';

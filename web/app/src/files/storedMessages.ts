@@ -1,11 +1,10 @@
 // Keeps sent messages in the browser while their files are uploaded, so that they survive a reload, a crash and an ended login.
 // The caption is written synchronously, and the files follow. One tab holds each message's lock; when it ends, another takes over.
 
-import { uuidv7, type OutgoingMessage, type UserId } from '@hubbub/sdk';
+import { uuidv7, type AddOptions, type OutgoingMessage, type UserId } from '@hubbub/sdk';
 import { unsentUploads } from '../model/unsent';
 import { byMessage } from './byMessage';
 import { readRecord, writeRecord, type FileRecord } from './messageRecord';
-import type { Attempt } from './postOnce';
 import type { Upload } from './store';
 import { loadContents, removeContents, saveContents } from './storedContents';
 import { showOtherTabs } from './useUploads';
@@ -61,7 +60,7 @@ export class StoredMessages {
   }
 
   /** Records an attempt to post. Returns undefined if another tab has sent or removed the message. */
-  beginPost(message: OutgoingMessage, head: number): Attempt | undefined {
+  beginPost(message: OutgoingMessage, head: number): AddOptions | undefined {
     const id = this.idOf(message);
     const stored = readRecord(id);
     if (!stored) return undefined;

@@ -1,6 +1,6 @@
 // Runs uploads in the background, whichever room is open, and posts each sent message once its files are stored.
 
-import { RequestError, type Client, type FilesApi, type OutboxStore, type OutgoingMessage, type UserId } from '@hubbub/sdk';
+import { RequestError, type Client, type FilesApi, type OutgoingMessage, type UserId } from '@hubbub/sdk';
 import { toast } from '../model/state';
 import { codeOf, sentence } from '../words/errors';
 import { t } from '../words/features/unsent';
@@ -8,7 +8,6 @@ import { encryptUpload } from './encrypted';
 import { uploadError } from './format';
 import { byMessage, hasFailed } from './byMessage';
 import type { FileRecord } from './messageRecord';
-import { postOnce } from './postOnce';
 import { isStaged, useFiles, type Upload } from './store';
 import { StoredMessages, type RestoredUpload } from './storedMessages';
 
@@ -31,7 +30,6 @@ export class UploadQueue {
   private nextKey = 0;
   private readonly client: Client;
   private readonly api: FilesApi;
-  private readonly outboxStore: Pick<OutboxStore, 'put'>;
   private readonly stored = new StoredMessages({
     onRestore: (uploads) => this.restore(uploads),
     onChange: (message, files) => this.follow(message, files),
@@ -39,10 +37,9 @@ export class UploadQueue {
   /** The messages that are being written to the outbox. They stay stored until that is done. */
   private readonly posting = new Set<OutgoingMessage>();
 
-  constructor(client: Client, api: FilesApi, outboxStore: Pick<OutboxStore, 'put'>) {
+  constructor(client: Client, api: FilesApi) {
     this.client = client;
     this.api = api;
-    this.outboxStore = outboxStore;
     useFiles.subscribe(() => this.advance());
     client.on('ready', () => this.retryTemporary());
     client.rooms.on('change', (room) => all().some((upload) => upload.room === room) && this.advance());
@@ -176,7 +173,7 @@ export class UploadQueue {
     this.posting.add(message);
     try {
       const attempt = this.stored.beginPost(message, this.headOf(room));
-      if (attempt) await postOnce(this.client, this.outboxStore, { ...attempt, room, post: { ...message, attachments } });
+      if (attempt) await this.client.outbox.add(room, { post: { ...message, attachments } }, attempt);
       set(all().filter((upload) => upload.message !== message));
     } catch (error) {
       update(key, { error: sentence(error) });

@@ -9,8 +9,7 @@ type Purpose = 'signIn' | 'link';
 
 interface StoredFlow extends OidcFlow {
   purpose: Purpose;
-  /** Absent if the previous release of the client started the flow. */
-  issuer?: string;
+  issuer: string;
   /** The app's path at the start, such as an invitation or a message link. */
   returnTo: string;
   /** The code of the claim link that the sign-in redeems. */
@@ -41,7 +40,7 @@ export function takeRedirect(): Redirect | null {
   if (!flow || query.get('state') !== flow.state) return null;
   // RFC 9207: a code from one provider must not be sent to another. Only the host is compared, because Entra's path varies by tenant.
   const host = query.get('iss')?.split('/')[2];
-  if (host && flow.issuer && host !== flow.issuer.split('/')[2]) return null;
+  if (host && host !== flow.issuer.split('/')[2]) return null;
   const code = query.get('code');
   return {
     purpose: flow.purpose,

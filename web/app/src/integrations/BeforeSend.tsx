@@ -22,7 +22,7 @@ export function BeforeSend({ source }: { source: Loaded<Webhooks> }): ReactNode 
     const { secret } = await api.setBeforeSend({
       url: field('url'),
       timeout_ms: Number(field('timeout')),
-      on_failure: field('policy') === 'block' ? 'block' : 'allow',
+      on_failure: field('policy') === 'allow' ? 'allow' : 'block',
     });
     source.reload();
     return secret;
@@ -79,8 +79,8 @@ export function BeforeSend({ source }: { source: Loaded<Webhooks> }): ReactNode 
             defaultValue={hook?.timeout_ms ?? 1000}
           />
           <SelectField name="policy" label={t('before.policy')} defaultValue={hook?.on_failure}>
-            <option value="allow">{t('before.allow')}</option>
             <option value="block">{t('before.block')}</option>
+            <option value="allow">{t('before.allow')}</option>
           </SelectField>
         </FormDialog>
       )}

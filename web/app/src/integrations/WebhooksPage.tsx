@@ -147,9 +147,7 @@ function WebhookForm({ webhook, onClose }: { webhook?: Webhook; onClose: () => v
     if (chosen.length === 0) throw new Error(t('chooseOne'));
     // An empty list also covers the room events of later releases.
     const events = chosen.join() === ROOM_EVENTS.join() ? [] : chosen;
-    const batch = !!field('batch');
-    // A node of the previous release refuses the field.
-    const body = { url: field('url'), events, ...(batch !== !!webhook?.batch && { batch }) };
+    const body = { url: field('url'), events, batch: !!field('batch') };
     if (!webhook) return (await api.create(body)).secret;
     await api.update(webhook.id, body);
   };

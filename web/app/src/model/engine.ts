@@ -1,23 +1,23 @@
 // Where the SDK meets the store: one client a page, its events become state, the screens' wishes become requests.
 // The only file that knows both sides.
 
-import { Client, ReadBatcher, RequestError, trackUnread, withdraw, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { Client, ReadBatcher, RequestError, trackUnread, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
 import { BrowserOutbox, Drafts } from '@hubbub/sdk/browser';
 import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
-import { ENCRYPTED_ROOMS_ITEM } from './encryption';
+import { discardKeys, ENCRYPTED_ROOMS_ITEM, KEY_STORE_ITEM } from './encryption';
 import { HiddenRooms } from './hiddenRooms';
 import { whenIdle } from './idle';
 import { People } from './people';
 import { refreshTokenStore } from './refreshToken';
 import { RoomMembers } from './roomMembers';
-import { SignOut } from './signOut';
 import { getApp, setApp, START, toast, type Why } from './state';
 import { Tabs } from './tabs';
 import { migrateDrafts, unsent } from './unsent';
 import { Watch } from './watch';
+import type { Feature } from '../room/extensions';
 import { sentence } from '../words/errors';
 
 const TYPING_MS = 6_000;
@@ -26,6 +26,8 @@ const CONNECT_MS = 2_000;
 const KEEP_EVERY_MS = 1_500;
 /** More than the offline cache holds, which follows the logs in memory. */
 const CACHED_EVENTS_MAX = 100_000;
+/** Releases up to 0.6.0 marked a pending sign-out with this item. */
+const LEGACY_SIGN_OUT_ITEM = 'hubbub.signOutPending';
 
 type MemberChange = { member: { user: UserId; role: MemberEntry['role'] | null } };
 
@@ -40,16 +42,15 @@ export class Engine {
   /** The seqs that Activity lists as mentions, by room. */
   activityMentions: ReadonlyMap<RoomId, readonly number[]> = new Map();
   private readonly cache = cache;
-  readonly outboxStore = new BrowserOutbox(unsent, cache.database());
+  private readonly outboxStore = new BrowserOutbox(unsent, cache.database());
   private readonly tabs = new Tabs();
-  private readonly signOut = new SignOut(() => this.client.auth.revoke(), this.tabs.alone);
   private dirty = new Set<RoomId>();
   private unkept = new Set<RoomId>();
   private flushing = false;
   private keepTimer: ReturnType<typeof setTimeout> | null = null;
   private typingTimers = new Map<RoomId, ReturnType<typeof setTimeout>>();
 
-  constructor() {
+  constructor(private readonly features: readonly Feature[]) {
     const channel = this.tabs.link();
     this.client = new Client({
       base: serverUrl(''),
@@ -60,6 +61,9 @@ export class Engine {
       lock: this.tabs.alone,
       keep: refreshTokenStore(),
       outbox: this.outboxStore,
+      beforeSend: async (_room, act) => {
+        for (const feature of features) await feature.beforeSend?.(this.client.auth, act);
+      },
       ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
     });
     for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
@@ -81,8 +85,11 @@ export class Engine {
 
   /** Shows what this browser kept, then connects. */
   async boot(): Promise<void> {
+    if (localStorage.getItem(LEGACY_SIGN_OUT_ITEM)) void this.client.auth.logOut();
+    localStorage.removeItem(LEGACY_SIGN_OUT_ITEM);
+    const isSigningOut = this.client.auth.pendingSignOut.exists;
     const found = await kept;
-    if (this.signOut.pending) return this.signedOut();
+    if (isSigningOut) return this.signedOut();
     if (!found) return setApp({ phase: 'out' });
     const { session, rooms, people } = found;
     this.people.take(people, false);
@@ -96,34 +103,31 @@ export class Engine {
   }
 
   async signUp(name: string, display: string, password: string, invite?: string): Promise<void> {
-    await this.signOut.finish();
     await this.client.auth.signUp(name, display, password, invite);
     await this.signedIn();
   }
 
   async logIn(name: string, password: string, code?: string): Promise<void> {
-    await this.signOut.finish();
     await this.client.auth.logIn(name, password, code);
     await this.signedIn();
   }
 
   /** A signed-in user does this to confirm their identity. Coming back as another user signs the browser out. */
   async finishOidc(grant: OidcGrant, claim?: string): Promise<void> {
-    await this.signOut.finish();
     const { user } = await this.client.auth.finishOidc(grant, claim);
     if (getApp().phase !== 'in') await this.signedIn();
     else if (user !== getApp().me) await this.logOut();
   }
 
   async logOut(): Promise<void> {
-    this.signOut.begin();
+    void this.client.auth.logOut();
     this.tabs.say('signed-out');
     await this.signedOut();
   }
 
   /** Resolves to false if the server may have the request already. */
   async withdraw(cmid: string): Promise<boolean> {
-    const isWithdrawn = await withdraw(this.client.outbox, cmid);
+    const isWithdrawn = await this.client.outbox.withdraw(cmid);
     // Other tabs take an entry that has left the store for sent.
     if (isWithdrawn) this.tabs.say(`withdrawn ${cmid}`);
     return isWithdrawn;
@@ -131,8 +135,8 @@ export class Engine {
 
   private async signedOut(): Promise<void> {
     unsent.erase();
+    this.client.auth.tokens = null;
     await this.forget(null);
-    this.signOut.retry();
   }
 
   /** Once the person is known: connect, by oneself or through the page that leads. */
@@ -196,6 +200,12 @@ export class Engine {
     this.client.on('said', (said) => this.said(said));
     this.outboxStore.on('written', () => this.tabs.say('outbox'));
     this.outboxStore.on('error', (error) => toast(sentence(error)));
+    const { auth } = this.client;
+    auth.pendingSignOut.on('failed', () => setApp({ why: 'signOutPending' }));
+    auth.pendingSignOut.on('finished', () => getApp().why === 'signOutPending' && setApp({ why: null }));
+    addEventListener('online', () => void auth.pendingSignOut.retry());
+    auth.onDeviceRemoved = () => void this.eraseEncrypted();
+    unsent.on('erased', discardKeys);
     unsent.watch();
     this.tabs.listen((word) => {
       if (word === 'outbox') void outbox.reload();
@@ -222,8 +232,16 @@ export class Engine {
   }
 
   private async stopped(why: 'revoked' | 'refused'): Promise<void> {
-    if (why === 'revoked') return this.forget('revoked');
-    setApp({ why: 'outdated' });
+    if (why !== 'revoked') return setApp({ why: 'outdated' });
+    // A closed socket does not say why the login ended. A refresh does, and calls `onDeviceRemoved`.
+    if (localStorage.getItem(KEY_STORE_ITEM)) this.client.auth.refresh().catch(() => undefined);
+    await this.forget('revoked');
+  }
+
+  /** A removed device keeps neither keys nor the plaintext that was meant for encrypted rooms. */
+  private async eraseEncrypted(): Promise<void> {
+    discardKeys();
+    for (const feature of this.features) await feature.onDeviceRemoved?.(this.client, this.outboxStore);
   }
 
   private async ready(ready: Ready): Promise<void> {

@@ -3,6 +3,7 @@
 import {
   indexAt,
   isCustomOnly,
+  LIMITS,
   messageOf,
   unreadCount,
   type Event,
@@ -66,11 +67,11 @@ const counted = new WeakMap<Room, number>();
 export function timelineUnread(room: Room): number {
   const { state, log } = room;
   const all = unreadCount(room);
-  if (all === 0 || state.kind === 'direct' || state.unread_from != null) return all;
+  if (all === 0 || all >= LIMITS.UNREAD_MAX || state.kind === 'direct' || state.unread_from != null) return all;
   const replies =
     counted.get(room) ??
     log.spans
-      .flatMap((span) => span.events.slice(indexAt(span, state.read_seq + 1)))
+      .flatMap((span) => span.events.slice(indexAt(span, Math.max(state.read_seq, room.olderUnread?.through ?? 0) + 1)))
       .filter((event) => threadOnlyRoot(event) && !state.mentions?.includes(event.seq) && !room.uncounted?.includes(event.seq)).length;
   counted.set(room, replies);
   return Math.max(0, all - replies);

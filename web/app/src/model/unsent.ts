@@ -1,9 +1,11 @@
 // Where the user's unconfirmed work is stored. It outlasts an ended login, but not a chosen sign-out or another user's sign-in.
 
+import { openDB, type IDBPDatabase } from 'idb';
 import { UserStorage, type Drafts } from '@hubbub/sdk/browser';
 
 export const REPLIES_ITEM = 'hubbub.replies';
-export const DOCUMENTS_DATABASE = 'hubbub-documents';
+const DOCUMENTS_DATABASE = 'hubbub-documents';
+export const DOCUMENTS_STORE = 'unsaved';
 export const UPLOADS_DATABASE = 'hubbub-uploads';
 /** Releases up to 0.4.0 stored all drafts in this item, including confirmed ones. */
 const LEGACY_DRAFTS_ITEM = 'hubbub.drafts';
@@ -16,6 +18,14 @@ unsent.on('erased', () => {
   for (const item of [REPLIES_ITEM, LEGACY_DRAFTS_ITEM]) localStorage.removeItem(item);
   for (const name of [DOCUMENTS_DATABASE, UPLOADS_DATABASE]) globalThis.indexedDB?.deleteDatabase(name);
 });
+
+export const openUnsavedDocuments = (): Promise<IDBPDatabase> =>
+  openDB(DOCUMENTS_DATABASE, 1, { upgrade: (created) => void created.createObjectStore(DOCUMENTS_STORE) });
+
+export async function hasUnsavedDocuments(): Promise<boolean> {
+  const database = await openUnsavedDocuments();
+  return (await database.count(DOCUMENTS_STORE).finally(() => database.close())) > 0;
+}
 
 /** The cached rooms must be restored first, because they tell which drafts the server has confirmed. */
 export function migrateDrafts(drafts: Drafts): void {

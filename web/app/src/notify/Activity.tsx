@@ -83,7 +83,7 @@ function Entries({ kind, hideIfEmpty }: { kind?: ActivityKind; hideIfEmpty: bool
   if (hideIfEmpty && source.data?.items.length === 0) return null;
   return (
     <List source={source} items={source.data?.items ?? []} empty={t('activity.empty')} onMore={source.data?.cursor ? more : undefined}>
-      {(item) => <Entry key={`${item.room} ${item.at}`} item={item} />}
+      {(item) => <Entry key={`${item.room} ${item.seq} ${item.kind} ${item.actor} ${item.emoji}`} item={item} />}
     </List>
   );
 }

@@ -1,6 +1,6 @@
 // What a feature can add to the room views. It exports a `Feature` from its `register` file, which `features.ts` lists.
 
-import type { Client, Entry, Event, Message, OutgoingMessage, RoomId, RoomState, UserId } from '@hubbub/sdk';
+import type { Act, Auth, Client, Entry, Event, Message, OutboxStore, OutgoingMessage, RoomId, RoomState, UserId } from '@hubbub/sdk';
 import type { ComponentType, ReactNode, RefObject } from 'react';
 import type { IconName } from '../components/Icon';
 import type { Open } from '../rooms/dialogs';
@@ -106,4 +106,8 @@ export interface Feature {
   panel?: RoomPanel;
   composer?: ComposerHooks;
   markAllRead?: (client: Client) => Promise<void>;
+  /** Runs each time the outbox sends a request. An error refuses or delays it, as the server's would. */
+  beforeSend?: (auth: Auth, act: Act) => Promise<void>;
+  /** Runs when the user has removed this device from another one. */
+  onDeviceRemoved?: (client: Client, outboxStore: OutboxStore) => Promise<void>;
 }

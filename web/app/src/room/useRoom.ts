@@ -78,10 +78,6 @@ function useNewLine(id: string, setLine: (line: number | null) => void) {
 
 /** The first message sent at `at` or later, an imported one by its own time. The end of the room if there is none. */
 async function findDate(engine: ReturnType<typeof useEngine>, room: string, at: number): Promise<number> {
-  const { connection } = engine.client;
-  // An older server can answer with a page that is too early.
-  for (let page = await connection.history({ room, at, limit: 30 }); ; page = await connection.history({ room, after: page.to, limit: 200 })) {
-    const found = page.events.find((event) => messageOf(event) && timeOf(event) >= at);
-    if (found || page.to >= page.head || page.events.length === 0) return found?.seq ?? page.to;
-  }
+  const page = await engine.client.connection.history({ room, at, limit: 30 });
+  return page.events.find((event) => messageOf(event) && timeOf(event) >= at)?.seq ?? page.to;
 }

@@ -9,7 +9,7 @@ import { openDirectRoom } from '../model/direct';
 import type { Engine } from '../model/engine';
 import { queryKey, useDirectory } from '../model/search';
 import { getApp, useApp } from '../model/state';
-import { numberOf, say } from '../words';
+import { countOf, say } from '../words';
 import { findDestinations, indexRooms, type Destination } from './destinations';
 
 interface Props {
@@ -81,7 +81,7 @@ export function DestinationPicker({ onPick, allows, sends = false }: Props): Rea
             className={`menu-item cursor-pointer ${index === at ? 'bg-accent-soft text-accent-text' : ''}`}
           >
             <DestinationLabel destination={each} />
-            {!sends && each.unread > 0 && <span className="text-xs font-semibold">{numberOf(each.unread)}</span>}
+            {!sends && each.unread > 0 && <span className="text-xs font-semibold">{countOf(each.unread, 99)}</span>}
           </li>
         ))}
         {found.length === 0 && (

@@ -22,7 +22,7 @@ export function MeMenu({ anchor, onClose, onOpen }: { anchor: DOMRect; onClose: 
   // Whoever looks at this is here: offline to others is what they chose.
   const now = seen === 'offline' ? 'invisible' : seen;
   const name = usePerson(me);
-  const { unsentCount, signOut } = useSignOut();
+  const { unsentCount, hasUnsavedDocuments, signOut } = useSignOut();
   const then = (act: () => void) => () => { onClose(); act(); };
   return (
     <Popover anchor={anchor} onClose={onClose} label={say('me.title')} className="w-64 *:overflow-y-auto">
@@ -46,7 +46,7 @@ export function MeMenu({ anchor, onClose, onOpen }: { anchor: DOMRect; onClose: 
       <button type="button" className="menu-item" onClick={then(() => onOpen({ what: 'devices' }))}><Icon name="device" size={18} />{say('devices.title')}</button>
       <button type="button" className="menu-item" onClick={then(() => onOpen({ what: 'keys' }))}><Icon name="keyboard" size={18} />{say('keys.title')}</button>
       {profile?.admin && <button type="button" className="menu-item" onClick={then(() => go('/admin'))}><Icon name="shield" size={18} />{say('admin.title')}</button>}
-      <button type="button" className="menu-item text-danger" onClick={then(unsentCount > 0 ? () => onOpen({ what: 'signOut' }) : signOut)}><Icon name="out" size={18} />{say('me.signOut')}</button>
+      <button type="button" className="menu-item text-danger" onClick={then(unsentCount > 0 || hasUnsavedDocuments ? () => onOpen({ what: 'signOut' }) : signOut)}><Icon name="out" size={18} />{say('me.signOut')}</button>
     </Popover>
   );
 }

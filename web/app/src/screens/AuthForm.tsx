@@ -20,8 +20,16 @@ interface Failure {
   text: string;
 }
 
-/** `children` can add a field named `invite`, holding a code or a whole invite link. */
-export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; onSignedIn?: () => void; children?: ReactNode }): ReactNode {
+interface Props {
+  signup: boolean;
+  /** Shown when a sign-up is forbidden. By default, that it needs an invitation. */
+  refusal?: string;
+  onSignedIn?: () => void;
+  /** Can add a field named `invite`, holding a code or a whole link. */
+  children?: ReactNode;
+}
+
+export function AuthForm({ signup, refusal, onSignedIn, children }: Props): ReactNode {
   const engine = useEngine();
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState<Failure | null>(null);
@@ -66,7 +74,7 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
       }
       fail({
         field: codeOf(error) === 'name_taken' ? 'name' : null,
-        text: sentence(error, signup ? { forbidden: say('error.invitation') } : {}),
+        text: sentence(error, signup ? { forbidden: refusal ?? say('error.invitation') } : {}),
       });
     }
   };
@@ -77,6 +85,7 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
   return (
     <form noValidate className="space-y-4" onSubmit={(event) => void submit(event)}>
       <ErrorText>{!failure?.field && failure?.text}</ErrorText>
+      {children}
       {signup && <Field {...field('display')} label={say('yourName')} hint={say('sign.displayHint')} autoComplete="name" />}
       <Field
         {...field('name')}
@@ -97,7 +106,6 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
         autoComplete={signup ? 'new-password' : 'current-password'}
       />
       <Boundary>{needsCode && <CodeField {...field('code')} autoFocus />}</Boundary>
-      {children}
       <button type="submit" className="btn btn-accent w-full" disabled={busy}>
         {say(busy ? 'sign.busy' : signup ? 'sign.up' : 'sign.in')}
       </button>

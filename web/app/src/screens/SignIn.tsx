@@ -1,4 +1,4 @@
-// Sign-in and sign-up. On a server without an administrator, sign-up is the first step of setup.
+// Sign-in and sign-up. A sign-up with the set-up link from the server's log is the first step of setup.
 
 import { useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
@@ -13,16 +13,22 @@ import { AuthForm, ModeSwitch, SignInMethods } from './AuthForm';
 import { AuthLayout } from './AuthLayout';
 
 const ADD_ADMIN_COMMAND = 'hubbub user add NAME --admin';
+const SETUP_CODE_PREFIX = 'setup_';
 
 export function SignIn({ fragment }: { fragment: string }): ReactNode {
   const [path, go] = useLocation();
   const why = useApp((state) => state.why);
   const server = useLoad('server', () => publicApi().serverInfo()).data;
   const [wantsSignup, setWantsSignup] = useState<boolean | null>(null);
-  const invite = new URLSearchParams(location.search).get('invite') ?? (path === '/signup' ? fragment : '');
-  const firstRun = server?.setup_required === true && server.signup === 'open';
-  const closed = server?.signup === 'closed' || server?.sso?.only === true;
-  const signup = !closed && (wantsSignup ?? (firstRun || path === '/signup' || invite !== ''));
+  const code = new URLSearchParams(location.search).get('invite') ?? (path === '/signup' ? fragment : '');
+  const isLinkUsed = code.startsWith(SETUP_CODE_PREFIX) && server?.setup_required === false;
+  const invite = isLinkUsed ? '' : code;
+  const hasSetupCode = invite.startsWith(SETUP_CODE_PREFIX);
+  const needsSetup = server?.setup_required === true;
+  // Where anyone can sign up, a visitor without the link is more likely a user than the operator.
+  const firstRun = needsSetup && (hasSetupCode || (invite === '' && server.signup !== 'open'));
+  const closed = !firstRun && (server?.signup === 'closed' || server?.sso?.only === true);
+  const signup = !closed && (wantsSignup ?? (firstRun || (path === '/signup' && !isLinkUsed) || invite !== ''));
   const setup = firstRun && signup;
   const heading = setup
     ? { step: say('setup.step', { step: 1, steps: 2 }), title: say('setup.title'), text: say('setup.text') }
@@ -30,9 +36,10 @@ export function SignIn({ fragment }: { fragment: string }): ReactNode {
   return (
     <AuthLayout {...heading}>
       {why && <Notice>{say(`banner.${why}`)}</Notice>}
-      {server?.setup_required && !firstRun && (
+      {isLinkUsed && <Notice>{say('setup.done')}</Notice>}
+      {needsSetup && !hasSetupCode && (
         <Notice>
-          {sayNodes('setup.restricted', {
+          {sayNodes('setup.needed', {
             command: (
               <code dir="ltr" className="block font-mono">
                 {ADD_ADMIN_COMMAND}
@@ -45,16 +52,18 @@ export function SignIn({ fragment }: { fragment: string }): ReactNode {
         <AuthForm
           key={String(signup)}
           signup={signup}
+          refusal={setup || hasSetupCode ? say('setup.invalidLink') : undefined}
           onSignedIn={() => {
             if (setup) markFirstRun(getApp().me);
             if (setup || path === '/signup') go(setup ? '/setup' : '/', { replace: true });
           }}
         >
-          {signup && (invite || server?.signup === 'invite') && (
+          {signup && hasSetupCode && <input type="hidden" name="invite" value={invite} />}
+          {signup && !hasSetupCode && (setup || invite || server?.signup === 'invite') && (
             <Field
               key={invite}
               name="invite"
-              label={say('sign.invitation')}
+              label={say(setup ? 'setup.link' : 'sign.invitation')}
               dir="ltr"
               defaultValue={invite}
               autoComplete="off"

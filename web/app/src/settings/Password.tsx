@@ -5,20 +5,15 @@ import { useState, type FormEvent, type ReactNode } from 'react';
 import { ErrorText, Field, Notice, submitted } from '../components/Form';
 import { useSecurity } from '../identity/useSecurity';
 import { useManagement } from '../model/api';
-import { encryptedRooms } from '../model/encryption';
 import { passwordError } from '../model/signup';
 import { useApp } from '../model/state';
 import { useBusy } from '../rooms/useBusy';
-import { optional } from '../shell/lazy';
 import { say } from '../words';
 import { t } from '../words/features/identity';
-
-const PasswordWarning = optional(() => import('../e2ee/PasswordWarning'));
 
 export function Password(): ReactNode {
   const api = useManagement();
   const username = useApp((state) => state.people[state.me]?.name ?? '');
-  const hasEncrypted = useApp(() => encryptedRooms().length > 0);
   const [changed, setChanged] = useState(false);
   const { busy, error, run } = useBusy();
   const security = useSecurity().data;
@@ -38,7 +33,6 @@ export function Password(): ReactNode {
   };
   return (
     <form className="space-y-4" onSubmit={submit}>
-      {hasEncrypted && <PasswordWarning />}
       {/* Tells password managers which entry to update. */}
       <input hidden readOnly autoComplete="username" value={username} />
       <Field name="current" label={say('password.current')} type="password" dir="ltr" autoComplete="current-password" required />

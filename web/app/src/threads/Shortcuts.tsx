@@ -37,7 +37,7 @@ export function Shortcuts(): ReactNode {
         {say(`shortcut.${name}`)}
         {count > 0 && (
           <b
-            title={say('shortcut.unread', { count })}
+            title={say('shortcut.unread', { unread: count })}
             className="min-w-5 rounded-full bg-loud px-1.5 text-center leading-5 font-semibold text-loud-ink tabular-nums"
           >
             {countOf(count, BADGE_MAX)}

@@ -7,7 +7,7 @@ import { Badge } from '../components/List';
 import { threadKey, useThreads } from '../model/threads';
 import { briefOf } from '../model/times';
 import { useActions } from '../room/actions';
-import { say } from '../words';
+import { countOf, say } from '../words';
 import { t } from '../words/features/search';
 
 /** The root of the thread panel that a row is drawn in. */
@@ -39,7 +39,7 @@ export function ThreadLink({ event }: { event: Event }): ReactNode {
           </span>
           <b className="font-semibold text-accent-text">{t('replies', { count: summary.replies })}</b>
           {unread ? (
-            <Badge warning>{say('shortcut.unread', { count: unread })}</Badge>
+            <Badge warning>{say('shortcut.unread', { unread: countOf(unread, 99) })}</Badge>
           ) : (
             <span className="text-xs text-ink-2">{briefOf(summary.last_at)}</span>
           )}

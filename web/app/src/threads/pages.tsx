@@ -10,7 +10,7 @@ import { briefOf } from '../model/times';
 import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
 import { MessageResult, ReplyLine, ResultList, ResultPage } from '../search/results';
-import { say } from '../words';
+import { countOf, say } from '../words';
 import { t } from '../words/features/search';
 import { useRevision } from './useRevision';
 
@@ -47,7 +47,7 @@ export function FollowedPage(): ReactNode {
                 <span className="mt-1 flex flex-wrap items-center gap-2 text-sm">
                   <b className="font-semibold text-accent-text">{t('replies', { count: summary.replies })}</b>
                   {summary.replies > 0 && <span className="text-xs text-ink-2">{briefOf(summary.last_at)}</span>}
-                  {unread > 0 && <Badge warning>{say('shortcut.unread', { count: unread })}</Badge>}
+                  {unread > 0 && <Badge warning>{say('shortcut.unread', { unread: countOf(unread, 99) })}</Badge>}
                 </span>
               </>
             }

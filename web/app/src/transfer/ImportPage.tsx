@@ -12,6 +12,9 @@ import { ImportResult } from './ImportResult';
 import { InviteEveryone } from './InviteEveryone';
 import { RunningImports } from './RunningImports';
 
+/** What a toggle turns off, because the two contradict each other. */
+const EXCLUDED: Record<string, ImportOptions> = { public: { private: false }, private: { public: false } };
+
 export function ImportPage(): ReactNode {
   return (
     <div className="space-y-8">
@@ -49,13 +52,13 @@ function ImportForm(): ReactNode {
       {(['workspace', 'room'] as const).map((name) => (
         <Field key={name} label={t(name)} onChange={(event) => change({ [name]: event.target.value.trim() })} />
       ))}
-      {(['fetch_files', 'private', 'skip_bad'] as const).map((name) => (
+      {(['fetch_files', 'public', 'private', 'skip_bad'] as const).map((name) => (
         <Toggle
           key={name}
           label={t(name)}
           hint={t(`${name}.hint`)}
           checked={options[name] ?? false}
-          onChange={(on) => change({ [name]: on })}
+          onChange={(on) => change({ ...EXCLUDED[name], [name]: on })}
         />
       ))}
       <div className="flex flex-wrap gap-2">

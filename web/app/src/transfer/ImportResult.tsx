@@ -29,13 +29,13 @@ export function ImportResult({ report, options, onMap }: Props): ReactNode {
   const line = (kind: 'lost' | 'skipped' | 'warning', [reason, count]: readonly [string, number]): Line => [
     t(kind, { reason }),
     count,
-    report.examples?.[reason],
+    report.examples[reason],
   ];
   // Real exports have dozens of these, which would push the authors off the screen.
   const fields = skipped.filter(([reason]) => /^\w+ field `/.test(reason));
   const counts = [
     ...TOTALS.map((name): Line => [t(name), report[name] ?? 0]),
-    ...Object.entries(report.warnings ?? {}).map((entry) => line('warning', entry)),
+    ...Object.entries(report.warnings).map((entry) => line('warning', entry)),
     ...skipped.filter((entry) => !isLoss(entry) && !fields.includes(entry)).map((entry) => line('skipped', entry)),
   ];
   const mapping = Boolean(options.dry_run) || report.error !== null;

@@ -18,7 +18,7 @@ const CAUSES = {
   target_banned: 'ban',
   blocked_link_creator: 'blockedInviter',
   blocked: 'block',
-  not_a_contact: 'block',
+  not_a_contact: 'contact',
   target_declined: 'declined',
   too_many_rooms: 'ownRoomLimit',
   target_too_many_rooms: 'roomLimit',
@@ -28,7 +28,7 @@ const CAUSES = {
 export function denialOf({ reason, message = '', retryAfterMs }: Refusal): string | undefined {
   if (reason === 'slow_mode' && retryAfterMs) return say('denied.slow', { seconds: Math.ceil(retryAfterMs / 1000) });
   const cause = CAUSES[reason as keyof typeof CAUSES];
-  // A moderator's or a rule's own text follows the first colon.
-  const quoted = /: (.+)/s.exec(message)?.[1];
+  // A moderator's or a rule's own text follows the first colon. The server's advice about a contact is part of the translation.
+  const quoted = reason === 'not_a_contact' ? undefined : /: (.+)/s.exec(message)?.[1];
   return cause && say(`denied.${cause}`) + (quoted ? ` ${say('message.reason', { reason: quoted })}` : '');
 }

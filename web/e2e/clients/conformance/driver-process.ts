@@ -20,7 +20,7 @@ interface Commands {
   history: [{ room: string; limit: number; before?: number }, { messages: (Message & MessageExtras)[]; before: number | null }];
   typing: [{ room: string; on: boolean }, object];
   read: [{ room: string; seq: number }, object];
-  subscribe: [{ room?: string; name?: string; token?: string }, { room: string }];
+  subscribe: [{ room?: string; name?: string; token?: string; token_url?: string }, { room: string }];
   unsubscribe: [{ room: string }, object];
   stop: [object, object];
 }

@@ -83,10 +83,12 @@ class Session {
     this.#client.read(room, seq, this.#ordinals.get(`${room} ${seq}`));
   }
 
-  async subscribe({ room, name, token }) {
+  async subscribe({ room, name, token, token_url }) {
     const client = this.#client;
     const getToken = client ? () => client.auth.access() : undefined;
-    const viewer = new RoomViewer({ url: this.#urls, room, name, token, getToken, reactions: this.#hasChanges ? 'events' : 'totals' });
+    const getViewerToken = token_url && (() => fetchToken(token_url));
+    const reactions = this.#hasChanges ? 'events' : 'totals';
+    const viewer = new RoomViewer({ url: this.#urls, room, name, token, getToken, getViewerToken, reactions });
     viewer.on('message', (message) => this.#onMessage(message));
     if (this.#hasChanges) viewer.on('event', (event) => this.#onChange(event));
     await new Promise((resolve, reject) => {

@@ -25,13 +25,18 @@ export class CountedNode {
     readonly node: HubbubNode,
   ) {}
 
-  /** The node has 16 slots and no canary, and accepts users from `exchange`. */
+  /** The node has 16 slots and no canary, and accepts users from `exchange`, who may add each other to rooms. */
   static async start(commitLog: 'batch' | 'periodic', env: Env = {}): Promise<CountedNode> {
     const db = await Cassandra.start();
     const [proxy, keyspace] = [await ScyllaProxy.start(db.address), await db.keyspace()];
     await db.useFewSlots(keyspace);
     proxy.config.commitlog_sync = commitLog;
-    const settings = { HUBBUB_CQL_CONTACT_POINTS: proxy.address, HUBBUB_CANARY_EVERY_MS: '0', HUBBUB_SEARCH_INDEX: 'false' };
+    const settings = {
+      HUBBUB_CQL_CONTACT_POINTS: proxy.address,
+      HUBBUB_CANARY_EVERY_MS: '0',
+      HUBBUB_SEARCH_INDEX: 'false',
+      HUBBUB_AUTH_CONTACTS: 'all',
+    };
     return new CountedNode(db, proxy, await HubbubNode.start([], { ...keyspace, ...settings, ...ISSUER, ...LOOPBACK, ...env }));
   }
 

@@ -14,10 +14,15 @@ export const RELEASES: string[] = readdirSync(FIXTURES).filter(
 );
 /** The releases from 0.5.0 on. */
 export const LEVEL_3_RELEASES: string[] = RELEASES.filter((name) => !['a2615025', 'c6a075ac', '21e59790'].includes(name));
+/** The releases from 0.6.0 on. */
+export const LEVEL_4_RELEASES: string[] = LEVEL_3_RELEASES.filter((name) => name !== 'd0518bf8');
 
 export interface Manifest {
   users: Record<'ada' | 'ben' | 'customer', string>;
-  rooms: Record<'acme' | 'secret' | 'cached' | 'group' | 'order' | 'pushed' | 'data_only' | 'batched' | 'widget' | 'stream', string>;
+  rooms: Record<
+    'acme' | 'secret' | 'cached' | 'group' | 'order' | 'pushed' | 'data_only' | 'batched' | 'widget' | 'stream' | 'uploads',
+    string
+  >;
   environment: Record<string, string>;
   api_keys: Record<'api-key', string>;
   /** Like the room `pushed`, from 0.4.0 on. */

@@ -18,6 +18,7 @@ import {
   QUEUED,
   reads,
   UNSAVED_EDIT,
+  UNSENT_FILE,
   type BrowserFixture,
 } from './scenario';
 import { saveStorage, storedRows } from './storage';
@@ -25,7 +26,7 @@ import { saveStorage, storedRows } from './storage';
 interface Task {
   url: string;
   password: string;
-  rooms: Record<'secret' | 'cached' | 'group' | 'widget' | 'stream', string>;
+  rooms: Record<'secret' | 'cached' | 'group' | 'uploads' | 'widget' | 'stream', string>;
   document: string;
   directory: string;
 }
@@ -71,6 +72,15 @@ async function talkEncrypted(ada: Tab, ben: Tab, room: string): Promise<string> 
   return recoveryKey;
 }
 
+/** The tab must be disconnected. */
+async function leaveUnsentFile(tab: Tab, room: string): Promise<void> {
+  const { name, content, caption } = UNSENT_FILE;
+  await tab.enter(room);
+  await tab.page.locator('main input[type="file"]').setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(content) });
+  await tab.say(caption);
+  await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).not.toBe('[]');
+}
+
 test.runIf(process.env.HUBBUB_RECORD)('record the browser', async () => {
   const task = JSON.parse(process.env.HUBBUB_RECORD!) as Task;
   const { rooms, document } = task;
@@ -95,12 +105,14 @@ test.runIf(process.env.HUBBUB_RECORD)('record the browser', async () => {
   await editor(ben).press('Control+End');
   await ben.page.keyboard.insertText(UNSAVED_EDIT);
   await eventually(() => storedRows(ben, 'hubbub-documents', 'unsaved')).not.toBe('[]');
+  await leaveUnsentFile(ben, rooms.uploads);
   await ben.enter(rooms.cached);
   await ben.say(QUEUED);
   await eventually(() => storedRows(ben, 'hubbub', 'outbox')).toContain(QUEUED);
   await ben.composer.fill(OFFLINE_DRAFT);
   const fixture: BrowserFixture = { storage: await saveStorage(ben), document, recoveryKey, hasOfflineDraft: true };
-  expect(JSON.stringify(fixture.storage.localStorage)).toContain(OFFLINE_DRAFT);
+  for (const text of [OFFLINE_DRAFT, UNSENT_FILE.caption]) expect(JSON.stringify(fixture.storage.localStorage)).toContain(text);
+  expect(JSON.stringify(fixture.storage.databases)).toContain(UNSENT_FILE.name);
   writeFileSync(join(task.directory, 'browser.json'), JSON.stringify(fixture));
 
   await ada.say(ENCRYPTED.missed);

@@ -12,6 +12,8 @@ export const SAVED_DOCUMENT = 'Saved text.';
 export const UNSAVED_EDIT = ' Unsaved text.';
 export const ENCRYPTED = { received: 'an encrypted greeting', edited: 'an edited secret', missed: 'sent after the browser closed' };
 export const ENCRYPTED_FILE = { name: 'secret.txt', content: 'encrypted file content' };
+/** In the room `uploads`, from 0.6.0 on. */
+export const UNSENT_FILE = { name: 'plan.txt', content: 'unsent file content', caption: 'a file queued offline' };
 
 /** The content of `browser.json`. The browser is that of the user `ben`. */
 export interface BrowserFixture {

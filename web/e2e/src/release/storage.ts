@@ -65,12 +65,17 @@ async function readDatabases(): Promise<string> {
       request.onsuccess = () => resolve(request.result);
       request.onerror = () => reject(request.error);
     });
-  const encode = (value: unknown): Encoded => {
+  const encodeAll = (values: Iterable<unknown>): Promise<Encoded[]> => Promise.all(Array.from(values, encode));
+  const encode = async (value: unknown): Promise<Encoded> => {
     if (value === undefined) return { type: 'undefined', value: [] };
     if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return value as Encoded;
     const type = (value as object).constructor.name;
-    if (type === 'Object') return { type, value: Object.entries(value).map(encode) };
-    if (['Array', 'Map', 'Set', 'Uint8Array'].includes(type)) return { type, value: Array.from(value as Iterable<unknown>, encode) };
+    if (type === 'Object') return { type, value: await encodeAll(Object.entries(value)) };
+    if (['Array', 'Map', 'Set', 'Uint8Array'].includes(type)) return { type, value: await encodeAll(value as Iterable<unknown>) };
+    if (value instanceof File) {
+      const bytes = new Uint8Array(await value.arrayBuffer());
+      return { type, value: await encodeAll([bytes, value.name, { type: value.type, lastModified: value.lastModified }]) };
+    }
     throw new Error(`cannot save a ${type}; add it to the encoder and the decoder`);
   };
   const readStore = async (store: IDBObjectStore): Promise<SavedStore> => {
@@ -80,7 +85,8 @@ async function readDatabases(): Promise<string> {
     });
     const [keys, values] = await Promise.all([result(store.getAllKeys()), result(store.getAll())]);
     const { name, keyPath, autoIncrement } = store;
-    return { name, keyPath, autoIncrement, indexes, rows: keys.map((key, index) => [encode(key), encode(values[index])]) };
+    const rows = keys.map((key, index) => Promise.all([encode(key), encode(values[index])]));
+    return { name, keyPath, autoIncrement, indexes, rows: await Promise.all(rows) };
   };
   const databases: SavedDatabase[] = [];
   for (const { name } of await indexedDB.databases()) {
@@ -100,6 +106,7 @@ async function writeDatabases(json: string): Promise<void> {
     if (encoded.type === 'Object') return Object.fromEntries(items as [string, unknown][]);
     if (encoded.type === 'Map') return new Map(items as [unknown, unknown][]);
     if (encoded.type === 'Set') return new Set(items);
+    if (encoded.type === 'File') return new File([items[0] as BlobPart], items[1] as string, items[2] as FilePropertyBag);
     return encoded.type === 'Uint8Array' ? Uint8Array.from(items as number[]) : items;
   };
   for (const { name, version, stores } of JSON.parse(json) as SavedDatabase[]) {

@@ -21,6 +21,7 @@ async function openDatabase(name: string): Promise<IDBDatabase> {
 export class BrowserOutbox extends Emitter<{ written: undefined; error: unknown }> implements OutboxStore {
   private readonly rows = new Map<string, Row>();
   private readonly unwritten = new WeakSet<Row>();
+  private erasing?: Promise<void>;
 
   /** A `database` of your own needs an object store `outbox` with the key path `cmid`. */
   constructor(
@@ -28,12 +29,13 @@ export class BrowserOutbox extends Emitter<{ written: undefined; error: unknown 
     private database?: Promise<IDBDatabase>,
   ) {
     super();
-    storage.on('erased', () => void this.run('readwrite', (store) => store.clear()));
+    storage.on('erased', (users) => (this.erasing = this.erase(users)));
     storage.on('erased', () => this.rows.forEach(({ cmid, user }) => user && this.rows.delete(cmid)));
   }
 
   async load(): Promise<Entry[]> {
     const { user } = this.storage;
+    if (this.erasing) await this.erasing;
     const stored = await this.run<Row[]>('readonly', (store) => store.getAll());
     if (stored && this.storage.isOwner) {
       for (const row of this.rows.values()) if (!this.unwritten.has(row)) this.rows.delete(row.cmid);
@@ -54,6 +56,17 @@ export class BrowserOutbox extends Emitter<{ written: undefined; error: unknown 
     this.rows.delete(cmid);
   }
 
+  /** The rows that this page knows go at once, because it may be about to close. */
+  private async erase(users?: string[]): Promise<void> {
+    if (!users) return this.run('readwrite', (store) => store.clear());
+    const remove = (rows: Row[]): Promise<unknown> =>
+      Promise.all(
+        rows.filter(({ user }) => !user || users.includes(user)).map(({ cmid }) => this.run('readwrite', (store) => store.delete(cmid))),
+      );
+    await remove([...this.rows.values()]);
+    await remove((await this.run<Row[]>('readonly', (store) => store.getAll())) ?? []);
+  }
+
   private async run<T>(mode: IDBTransactionMode, action: (store: IDBObjectStore) => IDBRequest<T>): Promise<T | undefined> {
     try {
       const transaction = (await (this.database ??= openDatabase(this.storage.name))).transaction('outbox', mode);
@@ -68,7 +81,7 @@ export class BrowserOutbox extends Emitter<{ written: undefined; error: unknown 
   }
 }
 
-/** Erases the unsent messages and drafts that the provider and the components keep in this browser. It needs no client. */
+/** Erases the unsent messages and drafts that the provider and the components keep in this browser, for all servers. It needs no client. */
 export async function eraseUnsent(): Promise<void> {
   const storage = new UserStorage();
   storage.erase();

@@ -6,13 +6,14 @@ import { BrowserOutbox } from './outbox-store';
 import { UserStorage } from './user-storage';
 
 export class PageState {
-  private readonly storage = new UserStorage();
+  private readonly storage: UserStorage;
   readonly drafts: Drafts;
   /** The lists whose messages are being marked as read. */
   readonly seenLists = new Set<object>();
   private isPersistent = false;
 
   constructor(private readonly client: Client) {
+    this.storage = new UserStorage(undefined, client.auth.server);
     this.drafts = new Drafts(this.storage, client);
     let author = client.rooms.me;
     client.on('ready', ({ user }) => {

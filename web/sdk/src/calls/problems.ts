@@ -1,6 +1,6 @@
 // The call failures that a user can act on.
 
-import { reasonOf } from '../compat';
+import { RequestError } from '../codes';
 import type { ForbiddenReason } from '../types';
 
 export type CallProblem =
@@ -34,6 +34,5 @@ const PROBLEMS: Partial<Record<ForbiddenReason, CallProblem>> = {
 /** Classifies an error from `LocalMedia`, `CallSession` or `CallsApi`. */
 export function problemOf(error: unknown): CallProblem | undefined {
   if (error instanceof CallError) return error.problem;
-  const reason = reasonOf(error);
-  return reason && PROBLEMS[reason];
+  return error instanceof RequestError ? PROBLEMS[error.reason as ForbiddenReason] : undefined;
 }

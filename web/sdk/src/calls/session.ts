@@ -2,7 +2,6 @@
 
 import type { Client } from '../client';
 import { RequestError } from '../codes';
-import { reasonOf } from '../compat';
 import { Emitter } from '../emitter';
 import { uuidv7 } from '../ids';
 import type { Call, CallParticipant, CallState, CallTicket, JoinCall, RoomId } from '../types';
@@ -172,8 +171,8 @@ export class CallSession extends Emitter<{ change: CallView; end: { reason: EndR
 
   private refused(error: RequestError): void {
     if (error.code !== 'not_found') this.end('failed', error);
-    else if (reasonOf(error) === 'call_ended') this.end('ended');
-    // A node that is still starting also answers `not_found`.
+    else if (error.reason === 'call_ended') this.end('ended');
+    // A 0.6.0 node that is still starting also answers `not_found`.
     else if (!this.client.rooms.all.has(this.room)) this.end('removed');
   }
 

@@ -224,7 +224,7 @@ export class SharedDocument extends Emitter<{ status: DocumentStatus; editors: u
 
   private async request<Response extends Acknowledgement>(op: unknown): Promise<Response> {
     const response = await this.client.rpc<Response>(this.room, 'documents', { document: this.id, session: this.session, op });
-    // A node that is still starting also answers `not_found`.
+    // A 0.6.0 node that is still starting also answers `not_found`.
     const reappeared = this.error instanceof RequestError && this.error.code === 'not_found';
     const regained = reappeared || (response.can_edit && !this.canEdit);
     this.canEdit = response.can_edit;

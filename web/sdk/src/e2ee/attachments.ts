@@ -2,6 +2,7 @@
 
 import { RequestError } from '../codes';
 import type { Attachment } from '../types';
+import { removeLocation } from './location/remove';
 
 /** `secret` is the key followed by the nonce, in base64. The other fields describe the decrypted file. */
 export type EncryptedAttachment = Attachment & { secret: string };
@@ -21,12 +22,19 @@ const OPAQUE_TYPE = 'application/octet-stream';
 /** A blob URL has the page's origin, so types that can run scripts, such as HTML and SVG, must not be kept. */
 const PASSIVE_TYPE = /^(image\/(png|jpeg|gif|webp|avif)|(audio|video)\/[a-z\d.-]+)(?=;|$)/;
 
+/** First removes the location from a photo or video, which the server cannot do. */
 export async function encryptFile(file: File): Promise<EncryptedFile> {
   if (file.size > ENCRYPTED_FILE_BYTES_MAX) throw new RequestError('too_long', 'an encrypted file can have at most 1 GiB');
+  const content = removeLocation(new Uint8Array(await file.arrayBuffer()));
   const secret = crypto.getRandomValues(new Uint8Array(KEY_BYTES + NONCE_BYTES));
   return {
-    file: new File([await transform('encrypt', secret, file)], 'encrypted', { type: OPAQUE_TYPE }),
-    details: { name: file.name, size: file.size, content_type: file.type || OPAQUE_TYPE, secret: btoa(String.fromCharCode(...secret)) },
+    file: new File([await transform('encrypt', secret, content)], 'encrypted', { type: OPAQUE_TYPE }),
+    details: {
+      name: file.name,
+      size: content.length,
+      content_type: file.type || OPAQUE_TYPE,
+      secret: btoa(String.fromCharCode(...secret)),
+    },
   };
 }
 
@@ -34,7 +42,7 @@ export async function encryptFile(file: File): Promise<EncryptedFile> {
 export async function decryptFile(content: Blob, attachment: Pick<EncryptedAttachment, 'secret' | 'content_type'>): Promise<Blob> {
   try {
     const secret = Uint8Array.from(atob(attachment.secret), (character) => character.charCodeAt(0));
-    return new Blob([await transform('decrypt', secret, content)], {
+    return new Blob([await transform('decrypt', secret, await content.arrayBuffer())], {
       type: PASSIVE_TYPE.exec(attachment.content_type)?.[0] ?? OPAQUE_TYPE,
     });
   } catch {
@@ -42,7 +50,7 @@ export async function decryptFile(content: Blob, attachment: Pick<EncryptedAttac
   }
 }
 
-async function transform(direction: 'encrypt' | 'decrypt', secret: Uint8Array, content: Blob): Promise<ArrayBuffer> {
+async function transform(direction: 'encrypt' | 'decrypt', secret: Uint8Array, content: BufferSource): Promise<ArrayBuffer> {
   const key = await crypto.subtle.importKey('raw', secret.slice(0, KEY_BYTES), 'AES-GCM', false, [direction]);
-  return crypto.subtle[direction]({ name: 'AES-GCM', iv: secret.slice(KEY_BYTES) }, key, await content.arrayBuffer());
+  return crypto.subtle[direction]({ name: 'AES-GCM', iv: secret.slice(KEY_BYTES) }, key, content);
 }

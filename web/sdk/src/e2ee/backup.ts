@@ -2,7 +2,7 @@
 
 import { BackupDecryptionKey, RoomId as MatrixRoomId } from '@matrix-org/matrix-sdk-crypto-wasm';
 import { RequestError } from '../codes';
-import type { CurrentKeyBackup, KeyBackup, KeyBackupPage } from '../types';
+import type { CurrentKeyBackup, KeyBackup, KeyBackupPage, Reauthentication } from '../types';
 import { batches, parseObject } from './json';
 import { formatRecoveryKey, openSecrets, parseRecoveryKey, sealSecrets } from './recovery-key';
 import type { Transport } from './transport';
@@ -25,11 +25,17 @@ const PATH = '/v1/keys/backup';
 const SECRET_NAME = 'm.megolm_backup.v1';
 const ENTRY_LENGTH = 30_000;
 
+/** The state entry with the seq of the last imported entry. */
+const cursorOf = (version: number): string => `backup ${version}`;
+
 export class Backup {
   private current?: KeyBackup | null;
   private active?: { version: number; key: BackupDecryptionKey };
 
-  constructor(private readonly transport: Transport) {}
+  constructor(
+    private readonly transport: Transport,
+    private readonly installation: () => string,
+  ) {}
 
   /** As of the last contact with the server. */
   async state(): Promise<EncryptionStatus['backup']> {
@@ -39,6 +45,25 @@ export class Backup {
   async refresh(): Promise<void> {
     this.current = (await this.transport.ask<CurrentKeyBackup>(PATH)).backup;
     if (this.active?.version !== this.current?.version) this.active = undefined;
+    await this.followRestore();
+  }
+
+  /** A restored server has a new installation ID, and has lost the latest entries or the whole backup. Every key is then saved again. */
+  private async followRestore(): Promise<void> {
+    const { machine, store } = this.transport;
+    const installation = this.installation();
+    const known = await store.get<string>('installation');
+    if (!installation || known === installation) return;
+    if (known && this.current) {
+      await store.set(cursorOf(this.current.version), undefined);
+      await machine.disableBackup();
+      this.active = undefined;
+    } else if (known && (await this.state()) === 'active' && (await machine.crossSigningStatus()).hasMaster) {
+      // The recovery key that the user has saved stays valid.
+      const key = (await machine.getBackupKeys()).decryptionKeyBase64;
+      if (key) await this.create(formatRecoveryKey(key));
+    }
+    await store.set('installation', installation);
   }
 
   /** Tries the stored key, and those that the user's verified devices have sent. Returns whether that unlocked the backup. */
@@ -55,17 +80,19 @@ export class Backup {
     return false;
   }
 
-  /** Replaces the backup, and returns the new recovery key. */
-  async create(): Promise<string> {
+  /** Replaces the backup. A repeated call with the same key changes nothing, so it is safe after a lost response. */
+  async create(recoveryKey: string, proof?: Reauthentication): Promise<void> {
+    const key = parseRecoveryKey(recoveryKey);
+    if (!key) throw new RequestError('bad_request', '`key` must come from `generateRecoveryKey`');
     const keys = await this.transport.machine.exportCrossSigningKeys();
     if (!keys?.masterKey || !keys.self_signing_key || !keys.userSigningKey) throw new RequestError('forbidden', 'verify this device first');
-    await this.download();
-    const key = BackupDecryptionKey.createRandomKey();
-    const secrets = await sealSecrets(key.toBase64(), [keys.masterKey, keys.self_signing_key, keys.userSigningKey]);
-    const auth_data = JSON.stringify({ algorithm: key.megolmV1PublicKey.algorithm });
-    this.current = await this.transport.ask<KeyBackup>(PATH, { method: 'PUT', body: { auth_data, secrets } });
-    await this.activate(key.toBase64(), this.current.version);
-    return formatRecoveryKey(key.toBase64());
+    if (!this.current || !(await openSecrets(key, this.current.secrets))) {
+      await this.download();
+      const secrets = await sealSecrets(key, [keys.masterKey, keys.self_signing_key, keys.userSigningKey]);
+      const auth_data = JSON.stringify({ algorithm: BackupDecryptionKey.fromBase64(key).megolmV1PublicKey.algorithm });
+      this.current = await this.transport.ask<KeyBackup>(PATH, { method: 'PUT', body: { auth_data, secrets, proof }, carriesProof: true });
+    }
+    await this.activate(key, this.current.version);
   }
 
   /** Gives the key to the user's other verified devices. */
@@ -105,7 +132,7 @@ export class Backup {
     if (!this.active) return 0;
     const { machine, store, ask } = this.transport;
     const { version, key } = this.active;
-    const cursor = `backup ${version}`;
+    const cursor = cursorOf(version);
     for (let imported = 0; ;) {
       const { entries, more } = await ask<KeyBackupPage>(`${PATH}/${version}/entries`, {
         query: { after: await store.get<number>(cursor) },

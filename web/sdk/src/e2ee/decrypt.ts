@@ -11,19 +11,21 @@ import {
 import { messageOf } from '../events';
 import type { RoomLog } from '../log';
 import type { Event, UserId } from '../types';
-import { bindingOf, encryptedPartOf, EVENT_TYPE, incomingContent } from './envelope';
+import { bindingOf, encryptedPartOf, EVENT_TYPE, incomingContent, incomingEnvelope, type Envelope } from './envelope';
 import { matrixRoom, userName } from './ids';
 import { isObject, parseObject } from './json';
 import type { Transport } from './transport';
-import type { Decrypted, Trust } from './types';
+import type { Failure, Trust } from './types';
+
+export type Opened = { envelope: Envelope; trust: Trust } | { failure: Failure };
 
 const TRUST: Partial<Record<ShieldStateCode, Trust>> = {
   [ShieldStateCode.UnverifiedIdentity]: 'unverified',
   [ShieldStateCode.UnsignedDevice]: 'unsigned_device',
   [ShieldStateCode.VerificationViolation]: 'identity_changed',
 };
-const TAMPERED: Decrypted = { failure: 'tampered' };
-const MALFORMED: Decrypted = { failure: 'malformed' };
+const TAMPERED: Opened = { failure: 'tampered' };
+const MALFORMED: Opened = { failure: 'malformed' };
 
 /** `encryptedSince` is the seq from which the room admits no plaintext. */
 export async function decryptEvent(
@@ -31,7 +33,7 @@ export async function decryptEvent(
   event: Event,
   encryptedSince: number,
   original?: Event,
-): Promise<Decrypted | { missingSession: string }> {
+): Promise<Opened | { missingSession: string }> {
   const part = encryptedPartOf(event);
   if (!part) return event.seq < encryptedSince ? plaintextOf(event) : TAMPERED;
   const { room, user, cmid, seq } = event;
@@ -63,19 +65,19 @@ export async function decryptEvent(
   return (await store.update<number>(`seq ${room} ${user} ${cmid}`, (first) => first ?? seq)) === seq ? result : TAMPERED;
 }
 
-function openEnvelope(decrypted: DecryptedRoomEvent, binding: string): Decrypted {
-  const { type, content: envelope } = parseObject(decrypted.event) ?? {};
+function openEnvelope(decrypted: DecryptedRoomEvent, binding: string): Opened {
+  const { type, content } = parseObject(decrypted.event) ?? {};
   // Only the lax state singles out an unsigned device, and only the strict one an unverified user.
   const shield = decrypted.shieldState(false).code ?? decrypted.shieldState(true).code;
-  if (type !== EVENT_TYPE || !isObject(envelope)) return MALFORMED;
-  if (envelope.binding !== binding || shield === ShieldStateCode.MismatchedSender) return TAMPERED;
-  const content = incomingContent(envelope.content);
-  return content ? { content, trust: shield === undefined ? 'verified' : (TRUST[shield] ?? 'unconfirmed') } : MALFORMED;
+  if (type !== EVENT_TYPE || !isObject(content)) return MALFORMED;
+  if (content.binding !== binding || shield === ShieldStateCode.MismatchedSender) return TAMPERED;
+  const envelope = incomingEnvelope(content);
+  return envelope ? { envelope, trust: shield === undefined ? 'verified' : (TRUST[shield] ?? 'unconfirmed') } : MALFORMED;
 }
 
-function plaintextOf(event: Event): Decrypted {
+function plaintextOf(event: Event): Opened {
   const content = incomingContent(typeof event.body !== 'string' && 'edit' in event.body ? event.body.edit : messageOf(event));
-  return content ? { content, trust: 'unconfirmed' } : MALFORMED;
+  return content ? { envelope: { binding: '', content }, trust: 'unconfirmed' } : MALFORMED;
 }
 
 /** Whether the loaded history shows that the user was not a member at the seq. */

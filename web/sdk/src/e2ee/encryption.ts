@@ -3,26 +3,27 @@
 import { DeviceId, initAsync, OlmMachine, type OutgoingRequest } from '@matrix-org/matrix-sdk-crypto-wasm';
 import type { Client, Encryptor } from '../client';
 import { RequestError } from '../codes';
-import { reasonOf } from '../compat';
 import { Emitter } from '../emitter';
-import { SYSTEM_USER } from '../events';
+import { messageOf, SYSTEM_USER } from '../events';
 import { uuidv7 } from '../ids';
 import { EMPTY_LOG } from '../log';
-import type { Done, Event, RoomId, RoomRecipients, ServerEvent, UserId } from '../types';
+import type { Done, Event, Reauthentication, RoomId, RoomRecipients, ServerEvent, UserId } from '../types';
 import { Backup } from './backup';
-import { decryptEvent, joinedAfter } from './decrypt';
-import { acceptIdentity, describeIdentity, ensureIdentity, isSigned, publishIdentity } from './identity';
+import { decryptEvent, joinedAfter, type Opened } from './decrypt';
+import { unsealEdit } from './edits';
+import { encryptedPartOf, incomingContent, type Envelope } from './envelope';
+import { acceptIdentity, describeIdentity, ensureIdentity, isSigned, replaceIdentity } from './identity';
 import { matrixUser, roomOf, userOf } from './ids';
 import { Outbound } from './outbound';
 import { TaskQueue } from './queue';
+import { generateRecoveryKey } from './recovery-key';
 import { deleteKeyStore, deviceStoreName, StateStore } from './store';
 import { Synchronizer } from './sync';
-import { Transport } from './transport';
-import type { Decrypted, EncryptionEvents, EncryptionOptions, EncryptionStatus, Failure, Identity } from './types';
+import { SILENT, Transport } from './transport';
+import type { Decrypted, EncryptionEvents, EncryptionOptions, EncryptionStatus, Failure, Identity, RecoveryKeyOptions } from './types';
 
 const SEND_ATTEMPTS = 3;
 const ignore = (): void => undefined;
-const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 export class Encryption extends Emitter<EncryptionEvents> {
   private readonly transport: Transport;
@@ -65,7 +66,7 @@ export class Encryption extends Emitter<EncryptionEvents> {
     super();
     const { onError } = this;
     this.transport = new Transport(machine, store, client.auth.ask, onError);
-    this.backup = new Backup(this.transport);
+    this.backup = new Backup(this.transport, () => client.rooms.installation);
     this.outbound = new Outbound(this.transport);
     const isOnline = (): boolean => client.connection.state === 'open';
     this.synchronizer = new Synchronizer(this.transport, this.backup, this.keyQueue, {
@@ -88,18 +89,15 @@ export class Encryption extends Emitter<EncryptionEvents> {
 
   /** Takes a message or an `encrypted_edit`. With an edit, pass the edited message, so that their authors are compared. */
   async decrypt(event: Event, original?: Event): Promise<Decrypted> {
-    const attempt = (): ReturnType<typeof decryptEvent> =>
-      decryptEvent(this.transport, event, this.client.rooms.encrypted.get(event.room) ?? Infinity, original);
-    const first = await attempt();
-    if (!('missingSession' in first)) return first;
-    // A key is in the inbox before its message is in the room, so one pass finds it.
-    if (!this.searches.has(first.missingSession)) {
-      this.synchronizer.markStale(this.transport.me);
-      this.searches.set(first.missingSession, this.synchronizer.run().catch(ignore));
-    }
-    await this.searches.get(first.missingSession);
-    const second = await attempt();
-    return 'missingSession' in second ? { failure: await this.whyMissing(event) } : second;
+    const opened = await this.openEvent(event, original);
+    if ('failure' in opened) return opened;
+    const { envelope, trust } = opened;
+    const target = encryptedPartOf(event)?.target;
+    if (envelope.sealed === undefined || target === undefined) return { content: envelope.content, trust };
+    const edited = await this.openEvent(original ?? (await this.fetchMessage(event.room, target)));
+    if ('failure' in edited) return edited;
+    const content = incomingContent(await unsealEdit(envelope.sealed, edited.envelope));
+    return content ? { content, trust } : { failure: 'malformed' };
   }
 
   async status(): Promise<EncryptionStatus> {
@@ -111,10 +109,14 @@ export class Encryption extends Emitter<EncryptionEvents> {
     return { device: this.transport.device, signed, backup, unsavedKeys: backup === 'active' ? total - backedUp : total };
   }
 
-  /** Starts a new backup and invalidates the previous recovery key. Rejects with `forbidden` on a device that is not verified. */
-  async createRecoveryKey(): Promise<string> {
+  /**
+   * Starts a new backup, and returns its recovery key. Rejects with `forbidden` on a device that is not verified.
+   * Replacing a backup invalidates the previous key, and needs the same `proof` as deleting the account.
+   * To let the user save the key before it takes effect, pass one from `generateRecoveryKey`.
+   */
+  async createRecoveryKey({ key = generateRecoveryKey(), proof }: RecoveryKeyOptions = {}): Promise<string> {
     await this.sync();
-    const key = await this.keyQueue.run(() => this.backup.create());
+    await this.keyQueue.run(() => this.backup.create(key, proof));
     // The backup exists now, so the user must get its key whatever else fails.
     await this.keyQueue.run(() => this.backup.shareKey()).catch(this.onError);
     await this.sync().catch(this.onError);
@@ -133,10 +135,13 @@ export class Encryption extends Emitter<EncryptionEvents> {
     return imported;
   }
 
-  /** For a user who has lost the recovery key and all verified devices. It deletes the backup, and other users are warned. */
-  async resetIdentity(): Promise<void> {
+  /**
+   * For a user who has lost the recovery key and all verified devices. It deletes the backup, and other users are warned.
+   * It needs the same `proof` as deleting the account.
+   */
+  async resetIdentity(proof?: Reauthentication): Promise<void> {
     await this.sync();
-    await this.keyQueue.run(() => publishIdentity(this.transport, true));
+    await this.keyQueue.run(() => replaceIdentity(this.transport, proof));
     await this.sync();
   }
 
@@ -192,13 +197,42 @@ export class Encryption extends Emitter<EncryptionEvents> {
     this.store.close();
   }
 
+  private async openEvent(event: Event, original?: Event): Promise<Opened> {
+    const attempt = (): ReturnType<typeof decryptEvent> =>
+      decryptEvent(this.transport, event, this.client.rooms.encrypted.get(event.room) ?? Infinity, original);
+    const first = await attempt();
+    if (!('missingSession' in first)) return first;
+    // A key is in the inbox before its message is in the room, so one pass finds it.
+    if (!this.searches.has(first.missingSession)) {
+      this.synchronizer.markStale(this.transport.me);
+      this.searches.set(first.missingSession, this.synchronizer.run().catch(ignore));
+    }
+    await this.searches.get(first.missingSession);
+    const second = await attempt();
+    return 'missingSession' in second ? { failure: await this.whyMissing(event) } : second;
+  }
+
+  private async fetchMessage(room: RoomId, seq: number): Promise<Event> {
+    const [event] = (await this.client.connection.history({ room, after: seq - 1, limit: 1 })).events;
+    if (event?.seq !== seq || !messageOf(event)) throw new RequestError('not_found', 'the edited message does not exist');
+    return event;
+  }
+
+  /** `undefined` for a message from before encryption, which every member can read. */
+  private async envelopeOf(room: RoomId, seq: number): Promise<Envelope | undefined> {
+    const event = await this.fetchMessage(room, seq);
+    const opened = await this.openEvent(event);
+    if ('failure' in opened) throw new RequestError('forbidden', 'this device cannot read the message, so it cannot edit it');
+    return encryptedPartOf(event) && opened.envelope;
+  }
+
   private async submit(...[order, act]: Parameters<Encryptor>): Promise<Done> {
     for (let attempt = 1; ; attempt++) {
       const { request, recipientsAt } = await this.sendQueue.run(() => this.encrypt(order, act));
       try {
         return await this.client.connection.ordered(order, request);
       } catch (error) {
-        const reason = reasonOf(error);
+        const reason = error instanceof RequestError ? error.reason : undefined;
         if (reason !== 'recipients_changed' && reason !== 'recipients_ahead') throw error;
         this.outbound.recipientsChanged(order.room, recipientsAt + 1);
         if (attempt === SEND_ATTEMPTS) throw error;
@@ -207,7 +241,8 @@ export class Encryption extends Emitter<EncryptionEvents> {
   }
 
   private async encrypt(...[order, act]: Parameters<Encryptor>): ReturnType<Outbound['encrypt']> {
-    if (this.outbound.isReady(order.room)) return this.outbound.encrypt(order, act);
+    const original = 'edit' in act ? await this.envelopeOf(order.room, act.edit.target) : undefined;
+    if (this.outbound.isReady(order.room)) return this.outbound.encrypt(order, act, original);
     if (!this.synchronizer.hasRun) await this.synchronizer.run();
     const encrypted = await this.keyQueue.run(async () => {
       // The recipients can change again while the key is being shared.
@@ -215,7 +250,7 @@ export class Encryption extends Emitter<EncryptionEvents> {
         if (attempt === SEND_ATTEMPTS) throw new RequestError('busy', "the room's members or devices keep changing; retry later");
         await this.outbound.startSession(order.room);
       }
-      return this.outbound.encrypt(order, act);
+      return this.outbound.encrypt(order, act, original);
     });
     // Saves the new key to the backup.
     this.synchronizer.runInBackground();

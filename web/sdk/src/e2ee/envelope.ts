@@ -3,12 +3,23 @@
 import { RequestError } from '../codes';
 import { messageOf } from '../events';
 import type { Attachment, Ciphertext, Event, OutgoingMessage } from '../types';
-import { isObject } from './json';
+import { isObject, type Json } from './json';
 import type { Content } from './types';
 
 export const EVENT_TYPE = 'hubbub.message';
 const TEXT_BYTES_MAX = 16 * 1024;
 const ATTACHMENTS_MAX = 10;
+
+export interface Envelope {
+  binding: string;
+  content: Content;
+  /** Of a message: a digest of the members who got its key. */
+  members?: string;
+  /** Of a message: random, so that the key of its edits cannot be guessed. */
+  secret?: string;
+  /** Of an edit: the real content, encrypted for those who can read the message. */
+  sealed?: string;
+}
 
 type Placement = Pick<OutgoingMessage, 'reply' | 'thread'> & { target?: number };
 
@@ -46,6 +57,12 @@ export function outgoingContent({ text, attachments, custom }: OutgoingMessage):
   if (!shown) throw new RequestError('bad_request', 'field `text`: must not be empty');
   if (new TextEncoder().encode(shown).length > TEXT_BYTES_MAX) throw new RequestError('too_long', 'field `text`: exceeds `text_bytes_max`');
   return { text: shown, attachments, custom: custom ?? undefined };
+}
+
+export function incomingEnvelope(value: Json): Envelope | undefined {
+  const content = incomingContent(value.content);
+  const text = (field: keyof Envelope): string | undefined => (typeof value[field] === 'string' ? value[field] : undefined);
+  return content && { content, binding: text('binding') ?? '', members: text('members'), secret: text('secret'), sealed: text('sealed') };
 }
 
 /** The server cannot validate encrypted content, so the reader must. */

@@ -1,11 +1,21 @@
 // Cross-signing: this user's identity, and what this device knows of others.
 
-import { DeviceId, OtherUserIdentity, type Device, type OlmMachine } from '@matrix-org/matrix-sdk-crypto-wasm';
-import type { UserId } from '../types';
+import {
+  DeviceId,
+  OlmMachine,
+  OtherUserIdentity,
+  type CrossSigningBootstrapRequests,
+  type Device,
+} from '@matrix-org/matrix-sdk-crypto-wasm';
+import { uuidv7 } from '../ids';
+import { retry } from '../retry';
+import type { PutKeyIdentity, Reauthentication, UserId } from '../types';
 import { matrixUser } from './ids';
 import type { Json } from './json';
-import { hasCode, type Transport } from './transport';
+import { hasCode, SILENT, type Transport } from './transport';
 import type { Identity } from './types';
+
+const PATH = '/v1/keys/identity';
 
 const ownDevice = ({ machine, me, device }: Transport): Promise<Device | undefined> =>
   machine.getDevice(matrixUser(me), new DeviceId(device));
@@ -18,7 +28,7 @@ export async function ensureIdentity(transport: Transport): Promise<void> {
   const isKnownElsewhere = !(await machine.crossSigningStatus()).hasMaster && (await machine.getIdentity(matrixUser(me)));
   if (!transport.ownKeys?.master && !isKnownElsewhere) {
     await store.set('first', true);
-    await publishIdentity(transport, false).catch(async (error: unknown) => {
+    await publishIdentity(transport).catch(async (error: unknown) => {
       // Another device was faster. The library drops our private keys when it sees that identity.
       if (!hasCode(error, 'id_conflict')) throw error;
       await transport.refresh([me]);
@@ -31,15 +41,36 @@ export async function ensureIdentity(transport: Transport): Promise<void> {
   await transport.refresh([me]);
 }
 
-export async function publishIdentity(transport: Transport, replace: boolean): Promise<void> {
-  const requests = await transport.machine.bootstrapCrossSigning(replace);
-  const keys = JSON.parse(requests.uploadSigningKeysRequest.body) as Json;
-  const [master, self_signing, user_signing] = [keys.master_key, keys.self_signing_key, keys.user_signing_key].map((key) =>
-    JSON.stringify(key),
-  );
-  await transport.ask('/v1/keys/identity', { method: 'PUT', body: { master, self_signing, user_signing, replace } });
+async function publishIdentity(transport: Transport): Promise<void> {
+  const requests = await transport.machine.bootstrapCrossSigning(false);
+  await transport.ask(PATH, { method: 'PUT', body: publicKeysOf(requests) });
   await transport.send(requests.uploadSignaturesRequest);
   await transport.refresh([transport.me]);
+}
+
+/** A temporary machine creates the keys, so that this device keeps its own if the server refuses the proof. */
+export async function replaceIdentity(transport: Transport, proof?: Reauthentication): Promise<void> {
+  const temporary = await OlmMachine.initialize(matrixUser(transport.me), new DeviceId(uuidv7()), undefined, undefined, SILENT);
+  try {
+    const body = { ...publicKeysOf(await temporary.bootstrapCrossSigning(true)), replace: true, proof };
+    const { masterKey, self_signing_key, userSigningKey } = (await temporary.exportCrossSigningKeys())!;
+    await transport.ask(PATH, { method: 'PUT', body, carriesProof: true });
+    await retry(() => transport.refresh([transport.me]));
+    await transport.machine.importCrossSigningKeys(masterKey, self_signing_key, userSigningKey);
+  } finally {
+    temporary.close();
+  }
+  await ensureIdentity(transport);
+}
+
+function publicKeysOf({ uploadSigningKeysRequest }: CrossSigningBootstrapRequests): PutKeyIdentity {
+  const keys = JSON.parse(uploadSigningKeysRequest.body) as Json;
+  return {
+    master: JSON.stringify(keys.master_key),
+    self_signing: JSON.stringify(keys.self_signing_key),
+    user_signing: JSON.stringify(keys.user_signing_key),
+    replace: false,
+  };
 }
 
 export async function describeIdentity(machine: OlmMachine, user: UserId): Promise<Identity> {

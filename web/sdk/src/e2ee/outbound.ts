@@ -4,19 +4,27 @@ import { EncryptionSettings } from '@matrix-org/matrix-sdk-crypto-wasm';
 import type { Encryptor } from '../client';
 import { RequestError } from '../codes';
 import type { Act, RoomId, RoomRecipients, UserId } from '../types';
-import { bindingOf, EVENT_TYPE, outgoingContent } from './envelope';
+import { digestOfMembers, editFields } from './edits';
+import { bindingOf, EVENT_TYPE, outgoingContent, type Envelope } from './envelope';
 import { matrixRoom, matrixUser } from './ids';
 import { wellFormedJson } from './json';
 import { rememberLateKey } from './late-keys';
+import { randomBase64 } from './seal';
 import { hasCode, type Transport } from './transport';
 
 /** Both are within the library's own limits, beyond which it refuses to encrypt. */
 const SESSION_MESSAGES_MAX = 100;
 const SESSION_MS_MAX = 24 * 3_600_000;
 const PAYLOAD_LENGTH_MAX = 48 * 1024;
+const SECRET_BYTES = 16;
+
+/** `original` is the encrypted message that an edit changes. */
+type Outgoing = [...Parameters<Encryptor>, original?: Envelope];
 
 interface Session {
   recipientsAt: number;
+  /** The digest of the recipients. */
+  members: string;
   startedAt: number;
   messages: number;
   /** Members without a device, until they are recorded for late delivery. */
@@ -55,18 +63,20 @@ export class Outbound {
     await transport.establish(users, room);
     await machine.invalidateGroupSession(matrixRoom(room));
     const requests = await machine.shareRoomKey(matrixRoom(room), users.map(matrixUser), new EncryptionSettings());
-    const session: Session = { recipientsAt, startedAt: Date.now(), messages: 0, waiting: [] };
+    const session: Session = { recipientsAt, members: await digestOfMembers(users), startedAt: Date.now(), messages: 0, waiting: [] };
     for (const request of requests) await transport.send(request, room);
     for (const user of users) if ((await machine.getUserDevices(matrixUser(user))).keys().length === 0) session.waiting.push(user);
     this.sessions.set(room, session);
   }
 
   /** The room must have a session. */
-  async encrypt(...[{ room, cmid }, act]: Parameters<Encryptor>): Promise<{ request: Act; recipientsAt: number }> {
+  async encrypt(...[{ room, cmid }, act, original]: Outgoing): Promise<{ request: Act; recipientsAt: number }> {
     const session = this.sessions.get(room)!;
-    const { recipientsAt } = session;
+    const { recipientsAt, members } = session;
     const plain = 'post' in act ? act.post : act.edit;
-    const envelope = { binding: bindingOf({ room, cmid, user: this.transport.me }, plain, recipientsAt), content: outgoingContent(plain) };
+    const content = outgoingContent(plain);
+    const fields = 'post' in act ? { content, members, secret: randomBase64(SECRET_BYTES) } : await editFields(content, members, original);
+    const envelope: Envelope = { binding: bindingOf({ room, cmid, user: this.transport.me }, plain, recipientsAt), ...fields };
     session.messages++;
     const payload = await this.transport.machine.encryptRoomEvent(matrixRoom(room), EVENT_TYPE, wellFormedJson(envelope));
     if (payload.length > PAYLOAD_LENGTH_MAX) throw new RequestError('too_long', 'the encrypted message exceeds 48 KiB');

@@ -30,6 +30,10 @@ interface Upload {
 export const KEY_ALGORITHM = 'signed_curve25519';
 const KEY_ID = /^signed_curve25519:[\w+/]+$/;
 
+const ignore = (): void => undefined;
+/** The library's logger. */
+export const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+
 export const hasCode = (error: unknown, ...codes: string[]): error is RequestError =>
   error instanceof RequestError && codes.includes(error.code);
 

@@ -1,12 +1,19 @@
 // The plain data that the encryption API takes and returns. Types only.
 
-import type { Attachment, Custom, RoomId, UserId } from '../types';
+import type { Attachment, Custom, Reauthentication, RoomId, UserId } from '../types';
 
 export interface EncryptionOptions {
   /** The IndexedDB name prefix, one per user. Without it, keys stay in memory and each start is a new device. */
   storeName?: string;
   /** Where a browser fetches the library's `.wasm` file, if the bundler does not resolve it. */
   wasmUrl?: string | URL;
+}
+
+export interface RecoveryKeyOptions {
+  /** From `generateRecoveryKey`. Defaults to a new one. */
+  key?: string;
+  /** The password and any second factor. An account without a password needs a recent sign-in instead. */
+  proof?: Reauthentication;
 }
 
 export interface Content {

@@ -649,6 +649,7 @@ export type ClientEvent =
   | { unsubscribe: Unsubscribe }
   | { show: Show }
   | { messages: Messages }
+  | { renew: Renew }
   /** Answer the server's `heartbeat`. No response. Requires level 5. */
   | { heartbeat: Record<string, never> };
 
@@ -883,6 +884,8 @@ export interface CreateKeyBackup {
   auth_data: string;
   /** The private cross-signing keys, encrypted. */
   secrets: string;
+  /** Needed if there is a backup already. */
+  proof?: Reauthentication;
 }
 
 /** A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`. */
@@ -1391,7 +1394,7 @@ export interface Event {
   seq: number;
   /** Number of messages in the room up to and including this event. */
   ordinal: number;
-  /** Unix time in milliseconds. It increases within a room, except when a wrong server clock is corrected. */
+  /** Unix time in milliseconds. It never falls within a room, except when a wrong server clock is corrected. Events can share a time. */
   at: number;
   /** The author of the event. */
   user: UserId;
@@ -1413,6 +1416,8 @@ export type EventBody =
   | { edit: {
       target: number;
       text: string;
+      /** Whether the message is silent, so that the new text mentions nobody. */
+      silent?: boolean;
     } }
   /** The message at `target` was deleted. Only moderators can give a `reason`. */
   | { delete: {
@@ -1612,7 +1617,7 @@ export interface FollowedThreads {
 }
 
 /** Tells apart errors that share a code. Most are restrictions, whose code is `forbidden`. Later releases may add values. */
-export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended" | "over_budget" | "hook_rejected" | "blocked_link_creator" | "too_many_rooms" | "target_too_many_rooms" | "target_too_many_requests" | "target_declined" | "identity_suspended" | "identity_has_account" | "ambiguous_claim" | "call_ended" | "call_full" | "call_needs_livekit" | "media_server_unavailable" | "recipients_changed" | "recipients_ahead" | "upgrade_pending";
+export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended" | "over_budget" | "hook_rejected" | "blocked_link_creator" | "too_many_rooms" | "target_too_many_rooms" | "target_too_many_requests" | "target_declined" | "identity_suspended" | "identity_has_account" | "ambiguous_claim" | "call_ended" | "call_full" | "call_needs_livekit" | "media_server_unavailable" | "recipients_changed" | "recipients_ahead" | "device_removed" | "upgrade_pending";
 
 /** `POST /v1/rooms/{room}/forwards`. */
 export interface ForwardMessage {
@@ -1697,10 +1702,7 @@ export interface InboxRoom {
   online?: number;
   /** The other user in a direct room. */
   peer?: UserId;
-  /**
-   * Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
-   * newest 200 events, and can be too high otherwise.
-   */
+  /** Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more. Only REST responses have it. */
   unread?: number;
   unread_from?: number;
 }
@@ -1999,7 +2001,10 @@ export interface Message {
 /** `POST /v1/server/messages/batch`: at most 4 MiB. */
 export interface MessageBatch {
   messages: BatchMessage[];
-  /** Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`. */
+  /**
+   * Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`.
+   * The default is true if any message has an `origin`.
+   */
   ordered?: boolean;
 }
 
@@ -2139,7 +2144,7 @@ export interface NotifyPreferences {
 }
 
 /** Why a message notified (`mention` to `all_messages`) or did not (the rest). */
-export type NotifyReason = "mention" | "channel_mention" | "reply" | "keyword" | "all_messages" | "own_message" | "imported" | "deleted" | "no_access" | "blocked" | "muted" | "level_nothing" | "not_mentioned" | "not_following" | "no_device" | "already_read" | "do_not_disturb" | "quiet_hours" | "active" | "expired" | "not_subscribed";
+export type NotifyReason = "mention" | "channel_mention" | "reply" | "keyword" | "all_messages" | "own_message" | "imported" | "deleted" | "no_access" | "blocked" | "muted" | "level_nothing" | "not_mentioned" | "not_following" | "no_device" | "already_read" | "do_not_disturb" | "quiet_hours" | "active" | "expired" | "not_subscribed" | "silent";
 
 /** Store `state` and `verifier`, then open `url`. Accept the redirect only if it carries the same `state`. */
 export interface OidcFlow {
@@ -2153,6 +2158,16 @@ export interface OidcGrant {
   code: string;
   verifier: string;
   redirect_uri: string;
+}
+
+/** The part of an unread count that lies before the messages that `uncounted` covers. */
+export interface OlderUnread {
+  /** The last seq of that part. */
+  through: number;
+  /** The room's ordinal at `through`. */
+  ordinal: number;
+  /** The seqs of that part's messages that the count includes. */
+  unread: number[];
 }
 
 /** Number of the room's members who are online. */
@@ -2443,6 +2458,8 @@ export interface PutKeyIdentity {
   master: string;
   self_signing: string;
   user_signing: string;
+  /** Needed with `replace`. */
+  proof?: Reauthentication;
   /** Whether to replace a different identity. */
   replace?: boolean;
 }
@@ -2683,6 +2700,16 @@ export interface RemoteCommands {
   commands: RemoteCommand[];
 }
 
+/**
+ * Answer `token_expiring` with a new token, and the same `room`. Without `room`, the token is your application's JWT or an access token
+ * of the connection's login. With it, a viewer token.
+ */
+export interface Renew {
+  id: number;
+  token: string;
+  room?: RoomId;
+}
+
 /** `POST /v1/webhooks/{webhook}/replay` */
 export interface ReplayWebhook {
   room: RoomId;
@@ -2838,10 +2865,7 @@ export interface RoomDetails {
   /** The other user in a direct room. */
   peer?: UserId;
   room_type?: string;
-  /**
-   * Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
-   * newest 200 events, and can be too high otherwise.
-   */
+  /** Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more. Only REST responses have it. */
   unread?: number;
   unread_from?: number;
 }
@@ -2922,10 +2946,7 @@ export interface RoomState {
   online?: number;
   /** The other user in a direct room. */
   peer?: UserId;
-  /**
-   * Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
-   * newest 200 events, and can be too high otherwise.
-   */
+  /** Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more. Only REST responses have it. */
   unread?: number;
   unread_from?: number;
 }
@@ -3195,6 +3216,7 @@ export type ServerEvent =
   | { viewers: Viewers }
   | { messages: MessagePage }
   | { read_counts: ReadCounts }
+  | { token_expiring: TokenExpiring }
   /** The client has been silent. Answer with `heartbeat` at once. Requires level 5. */
   | { heartbeat: Record<string, never> }
   | { snapshot: ViewerSnapshot }
@@ -3221,7 +3243,7 @@ export interface ServerHistory {
 
 /** `GET /v1/server` */
 export interface ServerInfo {
-  /** No administrator exists yet; the next account to sign up becomes one. */
+  /** The server awaits its first administrator, who signs up with the code of the set-up link in its log. */
   setup_required: boolean;
   signup: SignUpMode;
   directory: DirectoryScope;
@@ -3320,7 +3342,7 @@ export interface ServerSettings {
   require_recent_sign_in: boolean;
   /** Whether users must set up a second factor before they can sign in with a password. */
   require_two_factor?: boolean;
-  /** Who may create an account. Absent means `open`. */
+  /** Who may create an account. A current server always sends it. */
   signup?: SignUpMode;
   /** `auth.signup` restricts sign-up in the configuration, so `signup` has that value and cannot be changed. */
   signup_locked?: boolean;
@@ -3383,6 +3405,7 @@ export interface ServerUsers {
 /** `PUT /v1/webhooks/before-send` */
 export interface SetBeforeSendHook {
   url: string;
+  /** Defaults to `block`. */
   on_failure?: HookFailurePolicy;
   /** Defaults to 1000. */
   timeout_ms?: number;
@@ -3717,6 +3740,12 @@ export interface Ticket {
   expires_in_s: number;
 }
 
+/** The connection will close unless you send `renew`. With `room`, it is that subscription's viewer token that expires. */
+export interface TokenExpiring {
+  expires_in_ms: number;
+  room?: RoomId;
+}
+
 /** The response to sign-up, sign-in and refresh. Browsers get `refresh` as a cookie instead. */
 export interface Tokens {
   user: UserId;
@@ -3760,9 +3789,14 @@ export interface Unread {
 export interface UnreadCount {
   room: RoomId;
   head: number;
+  /** 1,000 means 1,000 or more. */
   unread: number;
-  /** The seqs of the own and deleted messages that `unread` leaves out. With them, a client can keep the count current. */
+  /** The seqs of the newest messages that `unread` leaves out, at most 1,000. With them, a client can keep the count current. */
   uncounted: number[];
+  /** Present if `uncounted` does not reach back to the read marker, or the room is marked as unread. */
+  older?: OlderUnread;
+  /** The node has not read all of a long history yet, so `unread` may be too low. A repeated request gets further. */
+  partial?: boolean;
 }
 
 /** The rooms with messages above the read marker, the most recently active first. */
@@ -4108,10 +4142,10 @@ export interface WorkspaceInvites {
 }
 
 /** The names of what a client says. */
-export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "heartbeat" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "messages" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "show" | "signal" | "state_hash" | "subscribe" | "typing" | "unread" | "unsubscribe" | "watch";
+export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "heartbeat" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "messages" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "renew" | "role" | "rpc" | "settings" | "show" | "signal" | "state_hash" | "subscribe" | "typing" | "unread" | "unsubscribe" | "watch";
 
 /** The names of what a node says. */
-export type ServerEventName = "authors" | "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "heartbeat" | "history" | "messages" | "notify" | "ok" | "online" | "own_reactions" | "pinned" | "pong" | "presence" | "reaction_totals" | "read" | "read_counts" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "snapshot" | "state_hash" | "subscribed" | "typing" | "unsubscribed" | "viewer_options" | "viewer_page" | "viewers";
+export type ServerEventName = "authors" | "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "heartbeat" | "history" | "messages" | "notify" | "ok" | "online" | "own_reactions" | "pinned" | "pong" | "presence" | "reaction_totals" | "read" | "read_counts" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "snapshot" | "state_hash" | "subscribed" | "token_expiring" | "typing" | "unsubscribed" | "viewer_options" | "viewer_page" | "viewers";
 
 /** The names of what a room journals. */
 export type EventBodyName = "access_changed" | "created" | "delete" | "devices_changed" | "edit" | "edit_custom" | "encrypted_edit" | "encryption_enabled" | "erased" | "history_dropped" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
@@ -4198,8 +4232,6 @@ export const LIMITS = {
   TOPIC_CHARS_MAX: 500,
   /** The kind of a signal. */
   NAME_BYTES_MAX: 80,
-  /** The topic of a room, on a server of release 0.2.0 or earlier. */
-  TOPIC_BYTES_MAX: 500,
   /** A username. */
   USERNAME_BYTES_MAX: 32,
   /** A password has at least this many bytes. */
@@ -4222,6 +4254,8 @@ export const LIMITS = {
   RECEIPT_MEMBERS_MAX: 100,
   /** Rooms of one connection; beyond that the oldest direct rooms are left out, or `hello` gets `too_long`. */
   CONNECTED_ROOMS_MAX: 55000,
+  /** The highest unread count, which means this many or more. */
+  UNREAD_MAX: 1000,
   /** Default size of a history page. */
   PAGE_DEFAULT: 50,
   /** Maximum size of a history page. */

@@ -6,7 +6,6 @@ import type { Client } from '../client';
 import { messageOf } from '../events';
 import type { Entry } from '../outbox';
 import type { OutgoingMessage, RoomId } from '../types';
-import { withdraw } from '../withdraw';
 import { storeOf, useClient } from './provider';
 import { useShown } from './shown';
 import { NOT_LOADED, Timeline, type TimelineState } from './timeline';
@@ -69,10 +68,10 @@ function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeli
     // Unlike `outbox.retry`, a withdrawal notices that another tab has dealt with the message, and tells the other tabs.
     retry: async (key) => {
       const failed = outbox.entries.find(({ cmid, state }) => cmid === key && state === 'failed');
-      if (failed && (await withdraw(outbox, key))) await outbox.add(failed.room, failed.act);
+      if (failed && (await outbox.withdraw(key))) await outbox.add(failed.room, failed.act);
     },
     discard: async (key) => {
-      await withdraw(outbox, key);
+      await outbox.withdraw(key);
     },
     edit: (seq, text) => confirm(client.edit(room, seq, text)),
     remove: (seq) => confirm(client.delete(room, seq)),

@@ -17,8 +17,10 @@ export interface TimelineMessage extends Readonly<Message> {
   readonly user: UserId;
   /** Whether the signed-in user is the author. */
   readonly own: boolean;
-  /** Unix milliseconds; by the device's clock until the message is stored. */
+  /** Unix milliseconds; by the device's clock until the message is stored. For an imported message, its original time. */
   readonly at: number;
+  /** When the server stored the message, in Unix milliseconds. Absent until its event has arrived. */
+  readonly storedAt?: number;
   /** A `pending` message is resent until the server answers. A `failed` one was refused, and waits for `retry` or `discard`. */
   readonly status: 'pending' | 'sent' | 'failed';
   /** True while a pending message has never been sent, so that `discard` can withdraw it. */
@@ -83,6 +85,7 @@ function storedMessage(event: Event, content: Message, marks: Marks, me: UserId)
     user,
     own: user === me,
     at: content.origin?.at ?? at,
+    storedAt: at,
     status: 'sent',
     edited: edit !== undefined,
     pinned: isPinned(marks),

@@ -1,9 +1,9 @@
 // The connection core under `Connection` and `RoomViewer`: one socket at a time, with failover, back-off, heartbeats and requests.
-// It knows no handshake. Its parts are closures, because minifiers shorten their names and the browser bundle has a size limit.
+// It knows no handshake.
 
 import type { Address, Addresses } from '../addresses';
 import { backoff } from '../backoff';
-import { mayReconnect, RequestError } from '../codes';
+import { CLOSE_PROTOCOL_ERROR, mayReconnect, RequestError, serverTooOld } from '../codes';
 import { decodeFrame } from '../events';
 import { LEVEL, type Reconnect } from '../generated/types';
 import { ask } from '../rest';
@@ -40,13 +40,13 @@ export interface Protocol {
   handshake(): Promise<object>;
   /** Gets every frame, and must call `establish` when the handshake is complete. */
   onFrame(frame: ServerEvent): void;
-  /** The server closed with a code that forbids simply reconnecting. This and `onSignedOut` must call `reconnect` or `stop`. */
+  /** The server is too old, or closed with a code that forbids simply reconnecting. This and `onSignedOut` must call `reconnect` or `stop`. */
   onRefused(code: number): void;
   onSignedOut(): void;
   onState(state: ConnectionState): void;
   onError(error: Error): void;
-  /** The protocol level to request on a new socket, if it is not the latest. */
-  level?(): number;
+  /** The protocol level to request. Defaults to the latest. */
+  level?: number;
 }
 
 export interface Core {
@@ -63,7 +63,10 @@ export interface Core {
 }
 
 const SUBPROTOCOL = 'hubbub.v1.json';
+/** From this protocol level on, the server sends the heartbeats. */
 const HEARTBEAT_LEVEL = 5;
+/** The lowest protocol level of a server that the SDK connects to. */
+const SERVER_LEVEL_MIN = 6;
 const REQUESTS_MAX = 16;
 const QUEUE_MAX = 256;
 export const HANDSHAKE_MS = 12_000;
@@ -83,6 +86,7 @@ const EVICTED_STEP = 6;
 /** `firstStep` is the back-off step of the first retry. */
 export function connectionCore(options: CoreOptions, protocol: Protocol, firstStep: number = 0): Core {
   const { addresses, ticker = timerTicker, random = Math.random } = options;
+  const { level = LEVEL } = protocol;
   const requests = requestQueue(send);
   /** The end of the delay that each address has asked for. */
   const notBefore = new Map<Address, number>();
@@ -91,7 +95,6 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   let state: ConnectionState = 'idle';
   let socket: (WebSocket & { retryAfterMs?: number }) | undefined;
   let address: Address;
-  let level: number;
   /** Rises when a socket is dropped, which voids its callbacks. */
   let generation = 0;
   let failures = 0;
@@ -102,8 +105,6 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   /** Set from a `reconnect` frame until the socket is dropped. */
   let moveRequest: Reconnect | undefined;
   let heartbeat: Heartbeat | undefined;
-  /** Whether this socket's server sends the heartbeats. */
-  let isServerDriven = false;
   let stopWaking: (() => void) | undefined;
   /** Loaded when WebSockets first seem blocked. */
   let fallback: Fallback | undefined;
@@ -128,7 +129,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     heartbeat?.stop();
     if (socket && socket.readyState <= 1) socket.close(1000);
     socket = heartbeat = moveRequest = undefined;
-    isDelayed = isServerDriven = false;
+    isDelayed = false;
     requests.setLimit(0);
   }
 
@@ -149,8 +150,6 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       if (!isCurrent()) return;
       first = await protocol.handshake();
       if (!isCurrent()) return;
-      level = protocol.level?.() ?? LEVEL;
-      // The level is in the URL, where an older node ignores it.
       const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${level}${options.recentRooms?.query ?? ''}`;
       socket = fallback?.open(url, address.base) ?? openWebSocket(url);
     } catch (error) {
@@ -219,6 +218,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   }
 
   function onFrame(frame: ServerEvent): void {
+    if ('ready' in frame && frame.ready.level < SERVER_LEVEL_MIN) {
+      protocol.onRefused(CLOSE_PROTOCOL_ERROR);
+      return protocol.onError(serverTooOld());
+    }
     if ('error' in frame && state !== 'open') avoid(frame.error.retry_after_ms);
     if ('reconnect' in frame && !moveRequest) {
       // A node that refuses a new connection in this way has failed the attempt.
@@ -228,7 +231,6 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       setTimer(move, LEAVE_MS);
     }
     if ('heartbeat' in frame) send({ heartbeat: {} });
-    isServerDriven ||= 'ready' in frame ? Math.min(level, frame.ready.level) >= HEARTBEAT_LEVEL : 'heartbeat' in frame;
     heartbeat?.onFrame();
     requests.onFrame(frame);
     protocol.onFrame(frame);
@@ -314,7 +316,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
         ticker,
         () => send({ ping: { id: PING_ID } }),
         () => onClose(0),
-        () => isServerDriven,
+        level >= HEARTBEAT_LEVEL,
       );
       requests.setLimit(Math.max(1, Math.min(REQUESTS_MAX, requestsMax)));
       setState('open');

@@ -21,7 +21,7 @@ export function startHeartbeat(
   ticker: Ticker,
   ping: () => void,
   onDead: () => void,
-  isServerDriven: () => boolean,
+  isServerDriven: boolean,
 ): Heartbeat {
   const intervalMs = Math.max(1_000, Math.min(serverIntervalMs, 60_000));
   let receivedAt = Date.now();
@@ -42,7 +42,7 @@ export function startHeartbeat(
     const now = Date.now();
     const quietMs = now - Math.min(sentAt, receivedAt);
     const leftMs = receivedAt + 2 * intervalMs - now;
-    if (isServerDriven()) {
+    if (isServerDriven) {
       // The heartbeat is overdue, or the server sends none because this client is sending. Only an unanswered ping tells which.
       if (quietMs > 1.7 * intervalMs) probe(Math.max(PROBE_MS, leftMs));
     } else if (leftMs < 0) onDead();

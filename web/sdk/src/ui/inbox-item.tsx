@@ -1,6 +1,7 @@
 // One conversation in the inbox.
 
 import type { ReactElement } from 'react';
+import { LIMITS } from '../generated/types';
 import { plain } from '../markdown/parse';
 import type { InboxRoom, UserId } from '../types';
 import { Avatar as DefaultAvatar } from './avatar';
@@ -51,7 +52,7 @@ export function InboxItem({ room, title, peer, selected, onSelect }: InboxItemPr
       </span>
       {unread > 0 && (
         <span className="hubbub-badge" role="img" aria-label={labels.unread(unread)}>
-          {unread.toLocaleString(locale)}
+          {unread < LIMITS.UNREAD_MAX ? unread.toLocaleString(locale) : `${(LIMITS.UNREAD_MAX - 1).toLocaleString(locale)}+`}
         </span>
       )}
     </button>

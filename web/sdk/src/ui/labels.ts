@@ -1,12 +1,14 @@
 // Every text that the components show.
 
+import { LIMITS } from '../generated/types';
+
 const ENGLISH = {
   inbox: 'Inbox',
   inboxEmpty: 'No conversations yet',
   inboxFailed: 'The inbox could not be loaded.',
   olderConversations: 'Show older conversations',
   selectConversation: 'Select a conversation',
-  unread: (count: number): string => `${count} unread`,
+  unread: (count: number): string => `${count}${count < LIMITS.UNREAD_MAX ? '' : ' or more'} unread`,
   back: 'Back to inbox',
   views: 'Views',
   allConversations: 'All',

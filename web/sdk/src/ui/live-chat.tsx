@@ -91,7 +91,7 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
   const policy = subscribed && roomOptions?.show_attachments ? access?.viewers : undefined;
   const attachmentUrl = useMemo(() => policy && viewer.attachmentUrl.bind(viewer), [viewer, policy]);
   const draftKey = `${viewer.room}/live`;
-  const { drafts, pending } = useLiveDrafts(me, draftKey, persist);
+  const { drafts, pending } = useLiveDrafts(viewer, me, draftKey, persist, state === 'live');
   const blocks = useLiveBlocks(viewer, me, state === 'live');
   // A live chat shows no message that is pushed, so it reports only that it is not in use.
   useEffect(
@@ -124,10 +124,9 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
     resume();
     scroller.current?.scrollTo({ top: 0 });
   };
-  const send = (message: OutgoingMessage): Promise<number> => {
+  const send = (message: OutgoingMessage): Promise<void> => {
     follow();
-    pending.add(message);
-    return viewer.post(message).finally(() => pending.delete(message));
+    return pending.post(message);
   };
   const isQuiet = (live.at(-1)?.at ?? 0) - (live.at(-2)?.at ?? -Infinity) >= ANNOUNCE_GAP_MS;
   const watching = subscribed && viewers > 0 && <p>{labels.watching(viewers.toLocaleString(locale))}</p>;

@@ -10,7 +10,6 @@ import type { MessageActions } from '../react/messages';
 import { useDisplayName } from '../react/profiles';
 import { storeOf, useClient } from '../react/provider';
 import type { CreateReport, RoomId, UserId } from '../types';
-import { withdraw } from '../withdraw';
 import { Buttons } from './buttons';
 import { useMemberBlocks } from './member-blocks';
 import type { Rights } from './rights';
@@ -43,7 +42,7 @@ export function useMemberView(room: RoomId, rights: Rights, actions: MessageActi
       Buttons: ({ message }) => <Buttons room={room} message={message} />,
       retry,
       discard,
-      revise: async (key, text) => (await withdraw(client.outbox, key)) && storeOf(client, PageState).drafts.restore(room, text),
+      revise: async (key, text) => (await client.outbox.withdraw(key)) && storeOf(client, PageState).drafts.restore(room, text),
     };
   }, [client, room, retry, discard]);
   return useMemo(

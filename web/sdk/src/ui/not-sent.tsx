@@ -6,7 +6,6 @@ import { plain } from '../markdown/parse';
 import { useClient } from '../react/provider';
 import { useUnsent } from '../react/unsent';
 import type { RoomId } from '../types';
-import { withdraw } from '../withdraw';
 import { Choice } from './choice';
 import { useSettings } from './root';
 
@@ -24,7 +23,7 @@ export function NotSent({ open, onOpen }: { open?: RoomId; onOpen: (room: RoomId
       </span>
       <bdi>{plain(text, () => labels.someone) || fallbackText(attachments)}</bdi>
       <Choice label={labels.open} onClick={() => onOpen(first.room)} />
-      <Choice label={labels.discard} onClick={() => void withdraw(outbox, first.cmid)} />
+      <Choice label={labels.discard} onClick={() => void outbox.withdraw(first.cmid)} />
     </div>
   );
 }

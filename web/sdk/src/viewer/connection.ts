@@ -1,7 +1,7 @@
 // A viewer's connection: signs in if it can and subscribes to one room, on the connection core.
 
 import { addressOf, Addresses } from '../addresses';
-import { CLOSE_REVOKED, CLOSE_STALE_TOKEN, RequestError } from '../codes';
+import { CLOSE_REVOKED, CLOSE_STALE_TOKEN, RequestError, serverTooOld } from '../codes';
 import { storedDevice } from '../device';
 import { Emitter } from '../emitter';
 import { checkFrame, tooLarge } from '../frame-check';
@@ -33,9 +33,9 @@ export interface ViewerConnectionOptions extends SocketOptions {
   workspace?: string;
   /** Keeps trying while the room is missing or closed, and gets in within 30 s of its opening. */
   wait?: boolean;
-  /** A viewer token from `ServerClient.createViewerToken`. */
+  /** A viewer token from `ServerClient.createViewerToken`. Without `getViewerToken`, the viewer stops when it expires. */
   token?: string;
-  /** Returns a viewer token. It is called again when the server refuses the last one. */
+  /** Returns a viewer token. It is called again before the last one expires, and when the server refuses it. */
   getViewerToken?: () => string | Promise<string>;
   /** Signs the viewer in, as for `Client`, or returns null to view anonymously. A permanent `RequestError` stops the viewer; other errors are retried. */
   getToken?: () => string | null | Promise<string | null>;
@@ -51,7 +51,8 @@ interface ViewerConnectionEvents {
   userChanged: undefined;
 }
 
-const OPEN_ROOMS_LEVEL = 4;
+/** The protocol level at which a viewer gets each `react` event instead of totals. */
+const REACT_EVENTS_LEVEL = 4;
 /** A whole audience reconnects at once when a node fails, so the first retry is spread over a second. */
 const FIRST_BACKOFF_STEP = 2;
 const CLOSE_TOO_LARGE = 1009;
@@ -62,20 +63,19 @@ const WAIT_MS_MAX = 15_000;
 export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
   state: ViewerState = 'idle';
   user: UserId | null = null;
-  /** Whether the latest subscription began with a `snapshot`, and so gets totals instead of `react` events. */
-  hasTotals = false;
   private readonly options: ViewerConnectionOptions;
   private readonly after: () => number | undefined;
+  private readonly wantsTotals: boolean;
   private readonly addresses: Addresses;
   private readonly credentials: ViewerCredentials;
   private readonly tokens: HelloTokens;
   private readonly core: Core;
   /** Whether the current socket has a subscription, or is signed in and waits for one. During a move the state stays `live` without one. */
   private isOpen = false;
-  /** The server's protocol level; 0 on an anonymous connection. */
-  private level = 0;
+  /** Whether the current socket has received `ready`. */
+  private isSignedIn = false;
   private heartbeatMs = 0;
-  private failures = { tokens: 0, refusals: 0, waits: 0 };
+  private failures = { tokens: 0, waits: 0 };
   private isAccessTokenStale = false;
   private viewerToken?: string;
   private subscribing = false;
@@ -91,6 +91,7 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
     if (options.workspace && !options.name) throw new TypeError('`workspace` needs `name`; a `room` ID is enough on its own');
     this.options = options;
     this.after = after;
+    this.wantsTotals = wantsTotals;
     this.viewerToken = options.token;
     this.addresses = new Addresses(urls.map((url) => addressOf(httpBaseOf(url))));
     this.credentials = new ViewerCredentials(this.addresses, () => options.device ?? storedDevice() ?? NIL, options.getToken);
@@ -104,7 +105,7 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
         onSignedOut: () => this.stop('expired'),
         onState: (state) => this.onSocketState(state),
         onError: (error) => this.emit('error', error),
-        level: () => (wantsTotals ? LEVEL : OPEN_ROOMS_LEVEL),
+        level: wantsTotals ? LEVEL : REACT_EVENTS_LEVEL,
       },
       FIRST_BACKOFF_STEP,
     );
@@ -119,9 +120,13 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
     return this.addresses.now.base;
   }
 
+  get server(): string {
+    return this.addresses.own.base;
+  }
+
   start(): void {
     if (this.running) return;
-    this.failures = { tokens: 0, refusals: 0, waits: 0 };
+    this.failures = { tokens: 0, waits: 0 };
     this.setState('connecting');
     // A listener may have stopped the viewer.
     if (this.running) this.core.start();
@@ -144,7 +149,7 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
     return this.credentials.access(stale);
   }
 
-  /** A subscription can outlast its viewer token, so this asks for a new one if it can. */
+  /** The subscription's viewer token may be about to expire, so this asks for a new one if it can. */
   async freshViewerToken(): Promise<string | undefined> {
     return (await optionalToken(this.options.getViewerToken)) || this.options.token;
   }
@@ -185,13 +190,14 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
     this.cancelWait?.();
     clearTimeout(this.resubscribeTimer);
     this.subscribing = false;
-    this.level = 0;
+    this.isSignedIn = false;
     if (state === 'waiting' && this.state === 'live') this.setState('reconnecting');
   }
 
   private onFrame(frame: ServerEvent): void {
     if ('ready' in frame) this.onReady(frame.ready);
     else if ('unsubscribed' in frame) this.onUnsubscribed(frame.unsubscribed.reason);
+    else if ('token_expiring' in frame) void this.renewConnection(frame.token_expiring.room ?? undefined);
     else if ('snapshot' in frame) this.onSubscribed(frame, frame.snapshot.heartbeat_ms);
     else if ('subscribed' in frame) this.onSubscribed(frame, frame.subscribed.heartbeat_ms);
     else if ('error' in frame) {
@@ -199,12 +205,23 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
       const isOfSubscription = frame.error.id === SUBSCRIBE_ID || (!this.isOpen && (this.subscribing || !this.credentials.tokens));
       if (isOfSubscription) this.onSubscribeError(errorOf(frame));
     } else if (this.isOpen && this.state === 'live' && !answerOf(frame)) this.emit('frame', frame);
-    if (this.isOpen) this.tokens.renew(this.level);
+    if (this.isOpen && this.isSignedIn) this.tokens.renew();
+  }
+
+  /** With `room`, it is the viewer token that expires. The server repeats its notice until a renewal succeeds. */
+  private async renewConnection(room?: RoomId): Promise<void> {
+    try {
+      const token = await optionalToken(room ? this.options.getViewerToken : this.options.getToken);
+      if (!token) return;
+      await this.request('renew', { token, room });
+      if (room) this.viewerToken = token;
+    } catch (error) {
+      if (this.isOpen) this.emit('error', error as Error);
+    }
   }
 
   private onReady(ready: Ready): void {
-    if (ready.level < OPEN_ROOMS_LEVEL) return this.onRefused();
-    this.level = ready.level;
+    this.isSignedIn = true;
     this.heartbeatMs = ready.heartbeat_ms;
     this.setUser(ready.user);
     // Turns off typing and online counts for the rooms that the user is a member of.
@@ -222,11 +239,15 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
   }
 
   private onSubscribed(frame: ServerEvent, heartbeatMs: number): void {
+    // An anonymous connection gets no `ready`, so only this frame shows the server's level.
+    if (this.wantsTotals && 'subscribed' in frame) {
+      this.stop('refused');
+      return this.emit('error', serverTooOld());
+    }
     clearTimeout(this.resubscribeTimer);
     this.subscribing = false;
-    this.failures = { tokens: 0, refusals: 0, waits: 0 };
-    this.hasTotals = 'snapshot' in frame;
-    if (this.level === 0) this.setUser(null);
+    this.failures = { tokens: 0, waits: 0 };
+    if (!this.isSignedIn) this.setUser(null);
     this.core.establish(heartbeatMs);
     // Listeners of the frame may send requests, and listeners of the state expect the messages to be there.
     const changed = this.state !== 'live';
@@ -250,7 +271,7 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
     // A listener may have stopped the viewer.
     if (this.state !== 'waiting') return;
     // The server closes an anonymous connection. The core adds the random part of the delay.
-    if (this.level === 0) return this.core.reconnect(delayMs);
+    if (!this.isSignedIn) return this.core.reconnect(delayMs);
     this.core.establish(this.heartbeatMs);
     this.cancelWait?.();
     const timer = setTimeout(() => this.subscribe(), delayMs * (1 + Math.random()));
@@ -266,7 +287,7 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
     if (temporary) this.core.reconnect(retryAfterMs);
     else if (code === 'not_found') this.onRoomClosed();
     else if (code === 'forbidden') this.stop('banned');
-    else if (code !== 'unauthenticated' && code !== 'token_expired') this.onRefused();
+    else if (code !== 'unauthenticated' && code !== 'token_expired') this.stop('refused');
     else {
       this.viewerToken = undefined;
       this.renewToken(this.options.getViewerToken !== undefined);
@@ -281,7 +302,7 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
       inFlight.reduce((largest, each) => (bytesOf(each) > bytesOf(largest) ? each : largest)).reject(tooLarge());
       return this.core.reconnect();
     }
-    if (code !== CLOSE_STALE_TOKEN && code !== CLOSE_REVOKED) return this.onRefused();
+    if (code !== CLOSE_STALE_TOKEN && code !== CLOSE_REVOKED) return this.stop('refused');
     this.isAccessTokenStale = true;
     this.renewToken(this.options.getToken !== undefined && code !== CLOSE_REVOKED);
   }
@@ -289,12 +310,6 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
   private renewToken(possible: boolean): void {
     if (possible && ++this.failures.tokens <= TOKEN_RENEWALS_MAX) this.core.reconnect();
     else this.stop('expired');
-  }
-
-  /** During an upgrade, another node may already support viewers. */
-  private onRefused(): void {
-    if (++this.failures.refusals < this.addresses.count) this.core.reconnect();
-    else this.stop('refused');
   }
 
   private setState(state: ViewerState): void {

@@ -1,7 +1,7 @@
 // A viewer's writes as promises. The outbox keeps their order and resends them, so that each is stored once.
 
 import { RequestError } from '../codes';
-import { MemoryOutbox, Outbox } from '../outbox';
+import { MemoryOutbox, Outbox, type AddOptions } from '../outbox';
 import type { Act, Done, Event, Order } from '../types';
 import type { ViewerConnection } from './connection';
 
@@ -26,10 +26,11 @@ export class Sender {
   }
 
   /** Resolves with the event's seq. */
-  send(room: string, act: Act): Promise<number> {
+  send(room: string, act: Act, options?: AddOptions): Promise<number> {
     return new Promise<number>((resolve, reject) => {
       this.pending.set(act, { resolve, reject });
-      this.outbox.add(room, act).catch(reject);
+      // A repeat enters the outbox only after a delay, in which it may have been abandoned.
+      this.outbox.add(room, act, options).then(({ cmid }) => this.pending.has(act) || this.outbox.seen(cmid), reject);
     }).finally(() => this.pending.delete(act));
   }
 

@@ -5,6 +5,7 @@ import { chatMessageOf, type ChatMessage } from '../chat-message';
 import { RequestError } from '../codes';
 import { Emitter } from '../emitter';
 import { decodePage, SYSTEM_USER } from '../events';
+import type { AddOptions } from '../outbox';
 import type {
   BlockedUsers,
   Act,
@@ -85,7 +86,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
   room: RoomId | null = null;
   settings: RoomSettings | null = null;
   access: RoomAccess | null = null;
-  /** What the room gives viewers besides its events. It needs `reactions: 'totals'`, and a node later than 0.3.0. */
+  /** What the room gives viewers besides its events. It needs `reactions: 'totals'`. */
   roomOptions: ViewerOptions | null = null;
   /** How many connections view the room, on all nodes. */
   viewers = 0;
@@ -117,7 +118,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
     this.floating = new FloatingSender((counts) =>
       this.connection.request('rpc', { room: this.room, service: 'floating_reactions', data: JSON.stringify({ counts }) }),
     );
-    this.sender = new Sender(this.connection, () => this.sequencer.seq ?? 0);
+    this.sender = new Sender(this.connection, () => this.seq);
     this.connection.on('frame', (frame) => this.onFrame(frame));
     this.connection.on('error', (error) => this.emit('error', error));
     this.connection.on('state', (state) => {
@@ -131,9 +132,19 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
     return this.connection.state;
   }
 
+  /** The base URL of the first node that was passed. It names the server in the browser's storage. */
+  get server(): string {
+    return this.connection.server;
+  }
+
   /** The signed-in user; null for an anonymous viewer. */
   get me(): UserId | null {
     return this.connection.user;
+  }
+
+  /** The seq up to which the viewer has followed the room; 0 before the first subscription. */
+  get seq(): number {
+    return this.sequencer.seq ?? 0;
   }
 
   /** Oldest first, without deleted messages. A message that did not change keeps its identity. */
@@ -189,9 +200,10 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
   /**
    * Like `edit`, `delete` and `react`, this needs `getToken` and a first subscription, survives reconnects, and resolves with the event's
    * seq. A refusal rejects with a `RequestError`; with the `reason` `over_budget`, `slow_mode` or `timed_out` it has `retryAfterMs`.
+   * To repeat a post after a reload, save a `cmid` and `seq` before the first attempt, and pass that seq as `after` of the repeat.
    */
-  post(message: string | OutgoingMessage): Promise<number> {
-    return this.write({ post: typeof message === 'string' ? { text: message } : message });
+  post(message: string | OutgoingMessage, options?: AddOptions): Promise<number> {
+    return this.write({ post: typeof message === 'string' ? { text: message } : message }, options);
   }
 
   edit(target: number, text: string): Promise<number> {
@@ -205,7 +217,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
   async react(target: number, emoji: string, on: boolean = true): Promise<number> {
     const spelling = on ? emoji : this.list.ownSpelling(target, emoji);
     const seq = await this.write({ react: { target, emoji: spelling, on } });
-    if (this.connection.hasTotals) {
+    if (this.wantsTotals) {
       this.list.addOwn([{ seq: target, emoji: spelling }], on);
       this.changed();
     }
@@ -248,8 +260,8 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
     return this.rest.attachmentUrl(access.viewers, room, seq, file, variant);
   }
 
-  private async write(act: Act): Promise<number> {
-    return this.sender.send(this.subscribed(true).room, act);
+  private async write(act: Act, options?: AddOptions): Promise<number> {
+    return this.sender.send(this.subscribed(true).room, act, options);
   }
 
   private subscribed(needsUser: boolean): { room: RoomId; access: RoomAccess } {
@@ -357,7 +369,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
   }
 
   private receive(events: readonly Event[]): void {
-    if (!this.connection.hasTotals) {
+    if (!this.wantsTotals) {
       for (const event of this.sequencer.accept(events)) this.release(event);
       return;
     }
@@ -423,7 +435,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
         if (hole) await this.fillHole(hole);
         else if (this.sequencer.hasGap) await this.fetchMissed();
         else if (this.pages.truncatedBelow > 0) await this.pages.loadReactions(this.sequencer.seq ?? 0);
-        else if (unnamed === undefined || this.connection.hasTotals) break;
+        else if (unnamed === undefined || this.wantsTotals) break;
         else namedFrom = Math.min(unnamed, (await this.pages.fetch(unnamed + 1)).from);
         failures = 0;
         this.changed();

@@ -40,7 +40,7 @@ const CONCURRENCY: usize = 16;
 const CONCURRENT_AUDITS: usize = 64;
 /// A trim mostly waits for the store's write barrier.
 const CONCURRENT_TRIMS: usize = 256;
-pub const REPLAY_STEP: &str = "replaying journals";
+const REPLAY_STEP: &str = "replaying journals";
 const UNFINISHED: &str = "`hubbub store resume` was started; wait until it has finished or run it again, and then restart this node";
 
 pub struct Resumed {

@@ -42,7 +42,10 @@ export default {
   'reset.text': 'Du wirst auf allen anderen Geräten abgemeldet.',
 
   'setup.closed': 'Du brauchst ein Konto? Frag die Administration.',
-  'setup.restricted': 'Es gibt noch kein Admin-Konto, und die Registrierung ist eingeschränkt. Leg eines auf dem Server an: {command}',
+  'setup.done': 'Dieser Server ist schon eingerichtet. Melde dich an, oder bitte die Administration um ein Konto.',
+  'setup.invalidLink': 'Dieser Einrichtungslink ist falsch, abgelaufen oder schon benutzt. Nimm den neuesten aus dem Log des Servers.',
+  'setup.link': 'Einrichtungslink',
+  'setup.needed': 'Es gibt noch kein Admin-Konto. Nutze den Einrichtungslink aus dem Log des Servers, oder führe dort aus: {command}',
   'setup.skip': 'Vorerst überspringen',
   'setup.step': 'Schritt {step} von {steps}',
   'setup.text': 'Leg das erste Konto an. Es verwaltet diesen Server.',

@@ -42,7 +42,10 @@ export default {
   'reset.text': 'You will be signed out on all other devices.',
 
   'setup.closed': 'Need an account? Ask your administrator.',
-  'setup.restricted': 'This server has no administrator yet, and sign-up is restricted. Create one on the server: {command}',
+  'setup.done': 'This server is already set up. Sign in, or ask its administrator for an account.',
+  'setup.invalidLink': 'This set-up link is wrong, expired or already used. Take the newest one from the server’s log.',
+  'setup.link': 'Set-up link',
+  'setup.needed': 'This server has no administrator yet. Use the set-up link in its log, or run this on the server: {command}',
   'setup.skip': 'Skip for now',
   'setup.step': 'Step {step} of {steps}',
   'setup.text': 'Create the first account. It will be this server’s administrator.',

@@ -10,7 +10,7 @@ export const t = defineWords(
     requests: 'Requests',
     'reports.server': 'Server reports',
     'reports.workspace': 'Reports in {name}',
-    'setup.failed': 'The security settings could not be saved, so anyone can still sign up.',
+    'setup.failed': 'The security settings could not be saved.',
   },
   {
     de: {
@@ -20,7 +20,7 @@ export const t = defineWords(
       requests: 'Anfragen',
       'reports.server': 'Server-Meldungen',
       'reports.workspace': 'Meldungen in {name}',
-      'setup.failed': 'Die Sicherheitseinstellungen ließen sich nicht speichern. Noch können sich alle registrieren.',
+      'setup.failed': 'Die Sicherheitseinstellungen ließen sich nicht speichern.',
     },
     ar: {
       unread: 'غير المقروءة: {count}',
@@ -29,7 +29,7 @@ export const t = defineWords(
       requests: 'الطلبات',
       'reports.server': 'بلاغات الخادم',
       'reports.workspace': 'بلاغات {name}',
-      'setup.failed': 'تعذّر حفظ إعدادات الأمان، لذا ما زال بإمكان أي شخص التسجيل.',
+      'setup.failed': 'تعذّر حفظ إعدادات الأمان.',
     },
   },
 );

@@ -6,7 +6,7 @@ export const t = defineWords(
   {
     new: 'New document',
     empty: 'No documents yet. Write notes and plans here together.',
-    encrypted: 'Documents are unavailable in end-to-end encrypted conversations.',
+    encrypted: 'Documents are not end-to-end encrypted, so this conversation cannot create or change them. Earlier ones stay readable.',
     tooMany: 'This conversation has too many documents. Delete one first.',
     untitled: 'Untitled',
     created: '{name} created a document',
@@ -47,7 +47,8 @@ export const t = defineWords(
     de: {
       new: 'Neues Dokument',
       empty: 'Noch keine Dokumente. Schreibt hier gemeinsam Notizen und Pläne.',
-      encrypted: 'In Ende-zu-Ende-verschlüsselten Unterhaltungen gibt es keine Dokumente.',
+      encrypted:
+        'Dokumente sind nicht Ende-zu-Ende-verschlüsselt und lassen sich deshalb hier weder anlegen noch ändern. Frühere bleiben lesbar.',
       tooMany: 'Diese Unterhaltung hat zu viele Dokumente. Lösche zuerst eines.',
       untitled: 'Ohne Titel',
       created: '{name} hat ein Dokument erstellt',
@@ -87,7 +88,7 @@ export const t = defineWords(
     ar: {
       new: 'مستند جديد',
       empty: 'لا مستندات بعد. اكتبوا هنا الملاحظات والخطط معًا.',
-      encrypted: 'المستندات غير متاحة في المحادثات المشفّرة بين الطرفين.',
+      encrypted: 'المستندات غير مشفّرة بين الطرفين، لذا لا يمكن إنشاؤها أو تعديلها في هذه المحادثة. تبقى المستندات السابقة متاحة للقراءة.',
       tooMany: 'في هذه المحادثة مستندات كثيرة جدًا. احذف أحدها أولًا.',
       untitled: 'بلا عنوان',
       created: 'أنشأ {name} مستندًا',

@@ -14,16 +14,16 @@ export const t = defineWords(
       'Encryption could not start, so your messages are waiting to be sent. Reload the page. If that does not help, allow site data and WebAssembly in your browser.',
     enable: 'Turn on encryption',
     'enable.text':
-      'Encryption cannot be turned off again. Earlier messages stay unencrypted, and members who join later cannot read encrypted messages from before they joined. Download any shared documents first: this chat will no longer show them.',
+      'Encryption cannot be turned off again. Earlier messages stay unencrypted, and members who join later cannot read encrypted messages from before they joined. Shared documents become read-only.',
     'enable.confirm': 'Turn on permanently',
     off: 'Server features that are off',
     'off.search': 'Server search. Search runs on your device instead',
     'off.previews': 'Link previews, forwarding and scheduled messages',
     'off.notifications': 'Message text in notifications; mention and keyword alerts',
     'off.drafts': 'Drafts on your other devices',
-    'off.integrations': 'Bots, slash commands, the assistant and shared documents',
+    'off.integrations': 'Bots, slash commands, the assistant and editing of shared documents',
     'off.moderation': 'Content filters; message text in exports and webhooks',
-    'off.media': 'Video conversion and removal of location data from photos',
+    'off.media': 'Video conversion',
     metadata: 'The server still sees the name, topic, members, reactions, and who writes when. Calls are not covered by this encryption.',
     'failure.decrypting': 'Decrypting…',
     'failure.insecure': 'This encrypted message can only be read over HTTPS.',
@@ -31,7 +31,12 @@ export const t = defineWords(
     'failure.before_join': 'Sent before you joined. Ask a member to send it again.',
     'failure.before_device':
       'Sent before you signed in on this device. Enter your recovery key in Settings → Encryption, or read it on an earlier device.',
-    'failure.key_pending': 'Waiting for this message’s key. If it does not arrive, ask the sender to open the app.',
+    'failure.not_in_backup':
+      'Sent before you signed in on this device, and its key is not in your backup. Open Hubbub on a device that you used then, or ask the sender to send it again.',
+    'failure.no_backup':
+      'Sent before you signed in on this device, and you have no key backup. Set up recovery on a device that you used then, or ask the sender to send it again.',
+    editUnreadable: 'This message was edited later, and this device has no key for the new text',
+    'failure.key_pending': 'Waiting for this message’s key. If it does not arrive, ask the sender to open the app or to send it again.',
     'failure.tampered': 'Hidden because it may have been altered or forged. Check with the sender another way.',
     'failure.malformed': 'This message is damaged. Ask the sender to send it again.',
     'trust.unsigned_device': 'Sent from a device that its owner has not verified',
@@ -42,7 +47,8 @@ export const t = defineWords(
     'recovery.why':
       'A recovery key restores your encrypted messages on a new device. Without one, you lose them when you sign out or clear this browser’s data.',
     'recovery.create': 'Create recovery key',
-    'recovery.save': 'Save this key in a password manager or on paper. It is shown only once, and nobody can recover it for you.',
+    'recovery.save':
+      'Save this key in a password manager or on paper, then confirm to activate it. It is shown only once, and nobody can recover it for you.',
     'recovery.copy': 'Copy key',
     'recovery.saved': 'I have saved it',
     'recovery.active': 'This device is verified and your keys are backed up.',
@@ -93,8 +99,6 @@ export const t = defineWords(
     'signOut.warning':
       'Signing out deletes this device’s keys, and they are not all backed up. You will lose the encrypted messages that no other device of yours can read.',
     'signOut.anyway': 'Sign out anyway',
-    'password.warning':
-      'Changing your password signs out your other devices. You will lose the encrypted messages that only they can read. Set up or enter your recovery key under Encryption first.',
     'search.all': 'Search encrypted chats',
     'search.room': 'Search this chat',
     'search.private': 'This search runs on your device. The server does not see what you type.',
@@ -120,16 +124,16 @@ export const t = defineWords(
         'Die Verschlüsselung konnte nicht starten, deshalb warten deine Nachrichten. Lade die Seite neu. Hilft das nicht, erlaube Websitedaten und WebAssembly im Browser.',
       enable: 'Verschlüsselung einschalten',
       'enable.text':
-        'Die Verschlüsselung lässt sich nicht wieder ausschalten. Frühere Nachrichten bleiben unverschlüsselt, und neue Mitglieder können verschlüsselte Nachrichten aus der Zeit vor ihrem Beitritt nicht lesen. Lade gemeinsame Dokumente vorher herunter: Dieser Chat zeigt sie danach nicht mehr.',
+        'Die Verschlüsselung lässt sich nicht wieder ausschalten. Frühere Nachrichten bleiben unverschlüsselt, und neue Mitglieder können verschlüsselte Nachrichten aus der Zeit vor ihrem Beitritt nicht lesen. Gemeinsame Dokumente lassen sich danach nur noch lesen.',
       'enable.confirm': 'Dauerhaft einschalten',
       off: 'Ausgeschaltete Serverfunktionen',
       'off.search': 'Serversuche. Stattdessen sucht dein Gerät',
       'off.previews': 'Linkvorschauen, Weiterleiten und geplante Nachrichten',
       'off.notifications': 'Nachrichtentext in Benachrichtigungen; Hinweise auf Erwähnungen und Stichwörter',
       'off.drafts': 'Entwürfe auf deinen anderen Geräten',
-      'off.integrations': 'Bots, Slash-Befehle, der Assistent und gemeinsame Dokumente',
+      'off.integrations': 'Bots, Slash-Befehle, der Assistent und das Bearbeiten gemeinsamer Dokumente',
       'off.moderation': 'Inhaltsfilter; Nachrichtentext in Exporten und Webhooks',
-      'off.media': 'Videokonvertierung und Entfernen von Standortdaten aus Fotos',
+      'off.media': 'Videokonvertierung',
       metadata:
         'Der Server sieht weiterhin Name, Thema, Mitglieder, Reaktionen und wer wann schreibt. Für Anrufe gilt diese Verschlüsselung nicht.',
       'failure.decrypting': 'Wird entschlüsselt…',
@@ -138,7 +142,13 @@ export const t = defineWords(
       'failure.before_join': 'Vor deinem Beitritt gesendet. Bitte ein Mitglied, sie erneut zu senden.',
       'failure.before_device':
         'Vor deiner Anmeldung auf diesem Gerät gesendet. Gib deinen Wiederherstellungsschlüssel unter Einstellungen → Verschlüsselung ein oder lies sie auf einem früheren Gerät.',
-      'failure.key_pending': 'Der Schlüssel dieser Nachricht fehlt noch. Kommt er nicht an, bitte die Person, die App zu öffnen.',
+      'failure.not_in_backup':
+        'Vor deiner Anmeldung auf diesem Gerät gesendet, und der Schlüssel fehlt in deiner Sicherung. Öffne Hubbub auf einem Gerät, das du damals benutzt hast, oder lass sie dir erneut senden.',
+      'failure.no_backup':
+        'Vor deiner Anmeldung auf diesem Gerät gesendet, und du hast keine Schlüsselsicherung. Richte die Wiederherstellung auf einem Gerät ein, das du damals benutzt hast, oder lass sie dir erneut senden.',
+      editUnreadable: 'Diese Nachricht wurde später bearbeitet, und diesem Gerät fehlt der Schlüssel für den neuen Text',
+      'failure.key_pending':
+        'Der Schlüssel dieser Nachricht fehlt noch. Kommt er nicht an, bitte die Person, die App zu öffnen oder sie erneut zu senden.',
       'failure.tampered': 'Ausgeblendet, weil sie verändert oder gefälscht sein könnte. Frage auf anderem Weg nach.',
       'failure.malformed': 'Diese Nachricht ist beschädigt. Bitte darum, sie erneut zu senden.',
       'trust.unsigned_device': 'Von einem Gerät gesendet, das die Person nicht verifiziert hat',
@@ -151,7 +161,7 @@ export const t = defineWords(
         'Mit einem Wiederherstellungsschlüssel liest du deine verschlüsselten Nachrichten auf einem neuen Gerät. Ohne ihn verlierst du sie, wenn du dich abmeldest oder die Browserdaten löschst.',
       'recovery.create': 'Schlüssel erstellen',
       'recovery.save':
-        'Bewahre den Schlüssel in einem Passwortmanager oder auf Papier auf. Er wird nur einmal angezeigt, und niemand kann ihn für dich wiederherstellen.',
+        'Bewahre den Schlüssel in einem Passwortmanager oder auf Papier auf und bestätige dann, um ihn zu aktivieren. Er wird nur einmal angezeigt, und niemand kann ihn für dich wiederherstellen.',
       'recovery.copy': 'Schlüssel kopieren',
       'recovery.saved': 'Ich habe ihn gesichert',
       'recovery.active': 'Dieses Gerät ist verifiziert und deine Schlüssel sind gesichert.',
@@ -204,8 +214,6 @@ export const t = defineWords(
       'signOut.warning':
         'Beim Abmelden werden die Schlüssel dieses Geräts gelöscht, und nicht alle sind gesichert. Du verlierst die verschlüsselten Nachrichten, die keines deiner anderen Geräte lesen kann.',
       'signOut.anyway': 'Trotzdem abmelden',
-      'password.warning':
-        'Wenn du dein Passwort änderst, werden deine anderen Geräte abgemeldet. Du verlierst die verschlüsselten Nachrichten, die nur sie lesen können. Richte zuerst unter „Verschlüsselung“ deinen Wiederherstellungsschlüssel ein oder gib ihn dort ein.',
       'search.all': 'Verschlüsselte Chats durchsuchen',
       'search.room': 'Diesen Chat durchsuchen',
       'search.private': 'Diese Suche läuft auf deinem Gerät. Der Server sieht deine Eingabe nicht.',
@@ -231,23 +239,28 @@ export const t = defineWords(
         'تعذّر بدء التشفير، لذا تنتظر رسائلك الإرسال. أعد تحميل الصفحة. إن لم ينفع ذلك، فاسمح ببيانات الموقع وWebAssembly في المتصفح.',
       enable: 'تفعيل التشفير',
       'enable.text':
-        'لا يمكن إيقاف التشفير لاحقًا. تبقى الرسائل السابقة غير مشفّرة، ولا يقرأ الأعضاء الجدد الرسائل المشفّرة التي سبقت انضمامهم. نزّل المستندات المشتركة أولًا، فلن تعرضها هذه المحادثة بعد ذلك.',
+        'لا يمكن إيقاف التشفير لاحقًا. تبقى الرسائل السابقة غير مشفّرة، ولا يقرأ الأعضاء الجدد الرسائل المشفّرة التي سبقت انضمامهم. تصبح المستندات المشتركة للقراءة فقط.',
       'enable.confirm': 'تفعيل دائم',
       off: 'ميزات الخادم المتوقفة',
       'off.search': 'البحث على الخادم. يجري البحث على جهازك بدلًا منه',
       'off.previews': 'معاينات الروابط وإعادة التوجيه والرسائل المجدولة',
       'off.notifications': 'نص الرسالة في الإشعارات، وتنبيهات الإشارات والكلمات المفتاحية',
       'off.drafts': 'المسودات على أجهزتك الأخرى',
-      'off.integrations': 'البوتات والأوامر والمساعد والمستندات المشتركة',
+      'off.integrations': 'البوتات والأوامر والمساعد وتحرير المستندات المشتركة',
       'off.moderation': 'مرشحات المحتوى، ونص الرسائل في التصدير وخطافات الويب',
-      'off.media': 'تحويل الفيديو وإزالة بيانات الموقع من الصور',
+      'off.media': 'تحويل الفيديو',
       metadata: 'يظل الخادم يرى الاسم والموضوع والأعضاء والتفاعلات ومن يكتب ومتى. لا يشمل هذا التشفير المكالمات.',
       'failure.decrypting': 'جارٍ فك التشفير…',
       'failure.insecure': 'لا يمكن قراءة هذه الرسالة المشفّرة إلا عبر HTTPS.',
       'failure.unavailable': 'التشفير لا يعمل في هذا المتصفح. أعد تحميل الصفحة لقراءة الرسالة.',
       'failure.before_join': 'أُرسلت قبل انضمامك. اطلب من أحد الأعضاء إعادة إرسالها.',
       'failure.before_device': 'أُرسلت قبل تسجيل دخولك على هذا الجهاز. أدخل مفتاح الاسترداد في الإعدادات ← التشفير، أو اقرأها على جهاز سابق.',
-      'failure.key_pending': 'في انتظار مفتاح هذه الرسالة. إن لم يصل، فاطلب من المرسل فتح التطبيق.',
+      'failure.not_in_backup':
+        'أُرسلت قبل تسجيل دخولك على هذا الجهاز، ومفتاحها ليس في نسختك الاحتياطية. افتح Hubbub على جهاز كنت تستخدمه حينها، أو اطلب من المرسل إعادة إرسالها.',
+      'failure.no_backup':
+        'أُرسلت قبل تسجيل دخولك على هذا الجهاز، وليست لديك نسخة احتياطية للمفاتيح. أنشئ مفتاح استرداد على جهاز كنت تستخدمه حينها، أو اطلب من المرسل إعادة إرسالها.',
+      editUnreadable: 'عُدّلت هذه الرسالة لاحقًا، وليس لدى هذا الجهاز مفتاح النص الجديد',
+      'failure.key_pending': 'في انتظار مفتاح هذه الرسالة. إن لم يصل، فاطلب من المرسل فتح التطبيق أو إعادة إرسالها.',
       'failure.tampered': 'أُخفيت لأنها قد تكون معدّلة أو مزوّرة. تحقق من المرسل بطريقة أخرى.',
       'failure.malformed': 'هذه الرسالة تالفة. اطلب من المرسل إعادة إرسالها.',
       'trust.unsigned_device': 'أُرسلت من جهاز لم يتحقق منه صاحبه',
@@ -257,7 +270,7 @@ export const t = defineWords(
       'recovery.setUp': 'إعداد الاسترداد',
       'recovery.why': 'يستعيد مفتاح الاسترداد رسائلك المشفّرة على جهاز جديد. من دونه تفقدها عند تسجيل الخروج أو مسح بيانات المتصفح.',
       'recovery.create': 'إنشاء مفتاح استرداد',
-      'recovery.save': 'احفظ هذا المفتاح في مدير كلمات مرور أو على ورق. يظهر مرة واحدة فقط، ولا يستطيع أحد استرجاعه لك.',
+      'recovery.save': 'احفظ هذا المفتاح في مدير كلمات مرور أو على ورق، ثم أكّد لتفعيله. يظهر مرة واحدة فقط، ولا يستطيع أحد استرجاعه لك.',
       'recovery.copy': 'نسخ المفتاح',
       'recovery.saved': 'لقد حفظته',
       'recovery.active': 'تم التحقق من هذا الجهاز ومفاتيحك منسوخة احتياطيًا.',
@@ -305,8 +318,6 @@ export const t = defineWords(
       'signOut.warning':
         'يحذف تسجيل الخروج مفاتيح هذا الجهاز، وليست كلها منسوخة احتياطيًا. ستفقد الرسائل المشفّرة التي لا يقرؤها أي جهاز آخر لك.',
       'signOut.anyway': 'تسجيل الخروج على أي حال',
-      'password.warning':
-        'يؤدي تغيير كلمة المرور إلى تسجيل الخروج من أجهزتك الأخرى، وستفقد الرسائل المشفّرة التي لا يقرؤها غيرها. أنشئ مفتاح الاسترداد أو أدخله في قسم التشفير أولًا.',
       'search.all': 'البحث في المحادثات المشفّرة',
       'search.room': 'البحث في هذه المحادثة',
       'search.private': 'يجري هذا البحث على جهازك. لا يرى الخادم ما تكتبه.',

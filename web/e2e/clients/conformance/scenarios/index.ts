@@ -7,6 +7,7 @@ import { customEvents } from './custom-events';
 import { delivery } from './delivery';
 import { heartbeats } from './heartbeats';
 import { moves } from './moves';
+import { renewal } from './renewal';
 import { rooms } from './rooms';
 import { sends } from './sends';
 import { resumeTokens, tokens } from './tokens';
@@ -16,4 +17,11 @@ import { viewers } from './viewers';
 export const SCENARIOS: Record<string, Scenario> = { ...tokens, ...delivery, ...sends, ...viewers, ...rooms, ...basics };
 
 /** A driver from outside this repository may predate these, so it runs them only on request. */
-export const OPTIONAL_SCENARIOS: Record<string, Scenario> = { ...resumeTokens, ...changes, ...customEvents, ...moves, ...heartbeats };
+export const OPTIONAL_SCENARIOS: Record<string, Scenario> = {
+  ...renewal,
+  ...resumeTokens,
+  ...changes,
+  ...customEvents,
+  ...moves,
+  ...heartbeats,
+};

@@ -41,9 +41,6 @@ internal class Authenticator(private val credentials: Credentials, private val h
 
     val resume = ResumeTokens(timing.now)
 
-    /** Up to 0.4.0, signing out with a token provider never threw, and an uncaught exception ends an Android app. */
-    val reportsFailedSignOut: Boolean = credentials !is Credentials.Token || credentials.device != null
-
     private val needsRenewal: Boolean get() = access == null || timing.now() >= expiresAt
 
     /** Returns the token for `hello` if that saves a refresh. */

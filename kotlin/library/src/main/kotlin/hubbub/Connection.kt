@@ -60,7 +60,7 @@ internal class Connection(
             if (error.code == "token_expired") {
                 authenticator.invalidate()
                 authenticator.resume.refused()
-                // An older node refuses every resume token, which is no failure.
+                // A refused resume token is no failure: the next attempt uses an access token.
                 if (resumeToken != null && ended?.isEstablished != true) continue
             }
             if (error.code == "login_revoked") authenticator.forget()
@@ -81,7 +81,7 @@ internal class Connection(
             authenticator.signOut(address)
         } catch (error: HubbubException) {
             if (error.temporary) addresses.failed(error, 0)
-            if (authenticator.reportsFailedSignOut) throw error
+            throw error
         }
     }
 
@@ -110,7 +110,7 @@ internal class Connection(
     }
 
     private suspend fun renewResumeToken(socket: Socket) {
-        if (socket.level.await() < RESUME_LEVEL) return
+        socket.signedIn.await()
         val tokens = authenticator.resume
         while (true) {
             tokens.due()?.let { token -> socket.call("rpc", token.toRenewal()) { tokens.answered(token, it) } }

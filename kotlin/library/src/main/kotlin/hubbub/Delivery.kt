@@ -1,5 +1,5 @@
 // Turns frames into each room's events, once and in order, and decides which history to fetch. Performs no I/O.
-// From protocol level 5, a viewer gets totals instead of reactions. It catches up by subscribing again, which replays the other events,
+// A viewer gets totals instead of reactions. It catches up by subscribing again, which replays the other events,
 // and reads history, which has every reaction, only for what the node cannot replay.
 
 package hubbub
@@ -47,9 +47,6 @@ internal class RoomStream(val id: String) {
     /** Whether the viewer's subscription exists on the current connection. */
     var isSubscribed = false
 
-    /** Whether the latest subscription started with `snapshot`. */
-    var hasTotals = false
-
     /** Whether the viewer reads the reactions that totals stand for from history. */
     var wantsReactions = false
 
@@ -72,7 +69,7 @@ internal class RoomStream(val id: String) {
 
     val next: Long? get() = if (search == null) cursor?.plus(1) else null
     val isFollowed: Boolean get() = memberAt != null || isViewer
-    val skipsReactions: Boolean get() = isViewer && hasTotals && memberAt == null && !wantsReactions
+    val skipsReactions: Boolean get() = isViewer && memberAt == null && !wantsReactions
     val needsReplay: Boolean get() = isSubscribed && (cursor ?: 0L) >= historyTo && (missedTotals || (skipsReactions && lags))
     val needsFetch: Boolean get() = !isBusy && (needsReplay || needsHistory)
     private val needsHistory: Boolean get() = (memberAt != null || isSubscribed) && (search != null || isPaused || lags)
@@ -196,7 +193,7 @@ internal class Delivery(saved: Positions?) {
         want(room, state.head)
     }
 
-    /** Handles `snapshot` or `subscribed`, and returns whether positions were reset. */
+    /** Handles `snapshot`, and returns whether positions were reset. */
     @Synchronized
     fun subscribed(frame: Subscribed, page: Page, wantsReactions: Boolean = false): Boolean {
         val isReset = adopt(frame.installation)
@@ -208,7 +205,6 @@ internal class Delivery(saved: Positions?) {
         room.isViewer = true
         room.isSubscribed = true
         if (room.memberAt == null) room.isPaused = false
-        room.hasTotals = frame.totalsFrom != null
         room.wantsReactions = wantsReactions
         room.missedTotals = false
         if (frame.start != "resumed" || page.head < room.wanted) room.historyTo = maxOf(room.wanted, page.head)
@@ -270,7 +266,7 @@ internal class Delivery(saved: Positions?) {
     fun behind(id: String, head: Long) {
         val room = room(id)
         room.isPaused = true
-        room.missedTotals = room.hasTotals
+        room.missedTotals = room.isViewer
         want(room, head)
     }
 

@@ -67,7 +67,12 @@ public class HubbubClient internal constructor(
         resumeFrom: Positions? = null,
     ) : this(scope, urls, credentials, http ?: defaultHttp, resumeFrom, Timing())
 
-    private val session = Session(credentials is Credentials.Anonymous, resumeFrom.takeIf { credentials !is Credentials.Anonymous }, timing)
+    private val session = Session(
+        credentials is Credentials.Anonymous,
+        resumeFrom.takeIf { credentials !is Credentials.Anonymous },
+        timing,
+        (credentials as? Credentials.Token)?.provider,
+    )
     private val authenticator = Authenticator(credentials, http, timing)
     private val connection = Connection(Addresses(parseUrls(urls), timing.now), http, authenticator, session, timing.now)
     private val rest = Rest(connection, authenticator)
@@ -85,7 +90,7 @@ public class HubbubClient internal constructor(
     /** Typing, read markers and other notices. A collector gets those after it started, and skips the oldest if it is 1,024 behind. */
     public val notices: SharedFlow<Notice> = session.notices.asSharedFlow()
 
-    /** The pins, reaction totals and viewer count of each subscribed room, by its ID. A node of release 0.3.0 or earlier provides none. */
+    /** The pins, reaction totals and viewer count of each subscribed room, by its ID. */
     public val views: StateFlow<Map<String, RoomView>> = session.views.all.asStateFlow()
 
     /** The backend's signals, and floating reactions. They are buffered like [notices], and never replayed. */
@@ -284,7 +289,7 @@ public class HubbubClient internal constructor(
      *
      * @param room The room's ID. Pass either this or [name].
      * @param name The room's `external_id`.
-     * @param token Returns a viewer token. It is called again when the last one has expired.
+     * @param token Returns a viewer token. It is called again before the last one expires.
      */
     public suspend fun subscribe(room: String? = null, name: String? = null, token: (suspend () -> String)? = null): HistoryPage =
         subscribe(SubscribeOptions(room, name), token)
@@ -366,7 +371,6 @@ public class HubbubClient internal constructor(
     /**
      * Closes the client, ends its login and pushes, and clears the [LoginStore]. If it throws, the login is still valid; call it again.
      * It may ask a [Credentials.Token] provider for a token, so call it before the application's own sign-out.
-     * With a [Credentials.Token] that has no `device`, it ignores a failure.
      */
     public suspend fun signOut() {
         job.cancelAndJoin()

@@ -21,7 +21,7 @@ public data class InboxPage(val rooms: List<InboxRoom>, val cursor: String?)
  * @property kind `direct`, `group` or `channel`.
  * @property name Empty if the room has none.
  * @property at The time of the room's latest event, in Unix milliseconds.
- * @property unread Unread messages, without own and deleted ones.
+ * @property unread Unread messages, without own, deleted, silent and imported ones. 1,000 means 1,000 or more.
  * @property members The number of members.
  * @property participants The display names of up to 10 members, by user ID.
  * @property lastMessage Null if the room has no message.

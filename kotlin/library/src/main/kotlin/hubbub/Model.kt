@@ -21,8 +21,9 @@ import kotlinx.serialization.json.JsonObject
  * @property encrypted Whether the content is end-to-end encrypted, in which case this SDK cannot read it.
  * @property imported Whether the message comes from another system's history. A bot should not answer it.
  * @property silent Whether the backend sent it without an unread count or a notification.
+ * @property storedAt When the server stored the message, in Unix milliseconds. It differs from [at] only for an [imported] one.
  */
-public data class Message(
+public data class Message @JvmOverloads constructor(
     val room: String,
     val seq: Long,
     val ordinal: Long,
@@ -36,37 +37,8 @@ public data class Message(
     val encrypted: Boolean = false,
     val imported: Boolean = false,
     val silent: Boolean = false,
-) {
-    /** A message that is neither imported nor silent. Java callers and compiled programs need this signature. */
-    public constructor(
-        room: String,
-        seq: Long,
-        ordinal: Long,
-        at: Long,
-        user: String,
-        text: String,
-        reply: Long? = null,
-        thread: Long? = null,
-        custom: JsonObject? = null,
-        attachments: List<Attachment> = emptyList(),
-        encrypted: Boolean = false,
-    ) : this(room, seq, ordinal, at, user, text, reply, thread, custom, attachments, encrypted, false, false)
-
-    /** Keeps [imported] and [silent]. Java callers and compiled programs need this signature. */
-    public fun copy(
-        room: String = this.room,
-        seq: Long = this.seq,
-        ordinal: Long = this.ordinal,
-        at: Long = this.at,
-        user: String = this.user,
-        text: String = this.text,
-        reply: Long? = this.reply,
-        thread: Long? = this.thread,
-        custom: JsonObject? = this.custom,
-        attachments: List<Attachment> = this.attachments,
-        encrypted: Boolean = this.encrypted,
-    ): Message = Message(room, seq, ordinal, at, user, text, reply, thread, custom, attachments, encrypted, imported, silent)
-}
+    val storedAt: Long = at,
+)
 
 /**
  * A file that is attached to a message.
@@ -80,7 +52,7 @@ public data class Message(
  * @property durationMs The length of audio or video.
  * @property placeholder A PNG of a few pixels in base64, to show while the preview loads.
  */
-public data class Attachment(
+public data class Attachment @JvmOverloads constructor(
     val id: String,
     val name: String,
     val size: Long,
@@ -89,18 +61,7 @@ public data class Attachment(
     val height: Int? = null,
     val durationMs: Long? = null,
     val placeholder: String? = null,
-) {
-    /** A file without media properties. Java callers and compiled programs need this signature. */
-    public constructor(id: String, name: String, size: Long, contentType: String) : this(id, name, size, contentType, null)
-
-    /** Keeps the media properties. Java callers and compiled programs need this signature. */
-    public fun copy(
-        id: String = this.id,
-        name: String = this.name,
-        size: Long = this.size,
-        contentType: String = this.contentType,
-    ): Attachment = Attachment(id, name, size, contentType, width, height, durationMs, placeholder)
-}
+)
 
 /**
  * A page of a room's history.

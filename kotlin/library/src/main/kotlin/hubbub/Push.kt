@@ -19,8 +19,7 @@ internal class Push(private val rest: Rest, private val session: Session) {
     val attention = MutableStateFlow<Boolean?>(null)
 
     suspend fun register(provider: String, token: String, dataOnly: Boolean): String {
-        // Servers before 0.5.0 refuse the field.
-        val body = fields("provider" to provider, "token" to token, "data_only" to dataOnly.takeIf { it }).toBody()
+        val body = fields("provider" to provider, "token" to token, "data_only" to dataOnly).toBody()
         return retrying { rest.send("POST", "/v1/push/subscriptions", body).decode<PushSubscription>() }.id
     }
 

@@ -8,7 +8,6 @@ import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 import java.util.UUID
 
-internal const val RESUME_LEVEL = 5
 private const val RENEW_BEFORE_MS = 120_000L
 private const val RENEW_PAUSE_MS = 30_000L
 private const val HELLO_MARGIN_MS = 5_000L

@@ -15,11 +15,19 @@ import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
 
+/** The lowest protocol level of a server that the client connects to. */
+private const val SERVER_LEVEL_MIN = 6
+
 /** How long before its announcement a join may have happened. */
 private const val JOIN_MARGIN_MS = 60_000L
 private const val TYPING_INTERVAL_MS = 3_000L
 
-internal class Session(val isAnonymous: Boolean, saved: Positions?, private val timing: Timing) {
+internal class Session(
+    val isAnonymous: Boolean,
+    saved: Positions?,
+    private val timing: Timing,
+    private val tokenProvider: (suspend () -> String)?,
+) {
     val state = MutableStateFlow<ConnectionState>(if (isAnonymous) ConnectionState.Idle else ConnectionState.Connecting())
     val notices = MutableSharedFlow<Notice>(0, 1024, BufferOverflow.DROP_OLDEST)
     val signals = MutableSharedFlow<RoomSignal>(0, 1024, BufferOverflow.DROP_OLDEST)
@@ -205,6 +213,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
             "signal" -> signalled(body.decode())
             "error" -> refusals.tryEmit(body.decode<ErrorFrame>().toException())
             "unsubscribed" -> body.decode<UnsubscribedFrame>().let { subscriptions.ended(it.room, it.reason) }
+            "token_expiring" -> renew(socket, body.decode<TokenExpiringFrame>().room)
             "reconnect" -> {
                 val request = body.decode<ReconnectFrame>()
                 namedNode = request.node
@@ -212,6 +221,21 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
             }
         }
         pump()
+    }
+
+    /** With [room], it is the viewer token that expires. The server repeats its notice until a renewal succeeds. */
+    private fun renew(socket: Socket, room: String?) {
+        val subscription = room?.let(subscriptions::find)
+        val provider = (if (room == null) tokenProvider else subscription?.tokenProvider) ?: return
+        socket.scope.launch {
+            try {
+                val token = timing.token("the token provider", provider)
+                socket.call("renew", fields("token" to token, "room" to room)) { it.getOrThrow() }
+                subscription?.token = token
+            } catch (error: HubbubException) {
+                report(Notice.Retrying(error))
+            }
+        }
     }
 
     private fun event(event: Event) {
@@ -231,15 +255,15 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     }
 
     private fun ready(socket: Socket, ready: Ready) {
+        if (ready.level < SERVER_LEVEL_MIN) throw serverTooOld()
         // Queued messages must not be sent under another user's name.
         if (user != null && user != ready.user) throw userChanged()
         user = ready.user
         if (delivery.ready(ready, joinsSince)) report(Notice.Reset(ready.installation))
         clockOffset = ready.now - timing.now()
         joinsSince = ready.now - JOIN_MARGIN_MS
-        socket.isServerDriven = ready.level >= HEARTBEAT_LEVEL
         establish(socket, ready.heartbeatMs, ready.installation)
-        socket.level.complete(ready.level)
+        socket.signedIn.complete(Unit)
         subscriptions.connected(socket)
         for (marker in delivery.lostReadMarkers(ready.rooms)) socket.scope.launch { socket.call("read", marker.toRequest()) {} }
     }

@@ -18,13 +18,9 @@ import okhttp3.Request
 import okhttp3.Response
 import okhttp3.WebSocket
 import okhttp3.WebSocketListener
-import kotlin.random.Random
 
 private const val RESPONSE_TIMEOUT_MS = 30_000L
 private const val PONG_TIMEOUT_MS = 10_000L
-
-/** From this protocol level on, the server sends the heartbeats. */
-internal const val HEARTBEAT_LEVEL = 5
 
 /** The server's heartbeat is overdue after this many times `heartbeat_ms`. */
 private const val QUIET_INTERVALS = 1.75
@@ -53,10 +49,7 @@ internal class Socket(
     private var receivedAt = sentAt
     private var isClosed = false
 
-    /** Whether the server sends the heartbeats. An anonymous connection learns it from the first one. */
-    var isServerDriven = false
-
-    /** The `subscribe` in flight. Its real response is `snapshot`, or `subscribed` from an older node, and has no ID. */
+    /** The `subscribe` in flight. Its real response is `snapshot`, which has no ID. */
     private var subscribeId: Int? = null
 
     /** The delay in the last frame, if that was an error. It applies to the reconnect if a close follows. */
@@ -66,8 +59,8 @@ internal class Socket(
     var isEstablished = false
         private set
 
-    /** The server's protocol level, from `ready`. */
-    val level = CompletableDeferred<Int>()
+    /** Completes when the server has accepted `hello`. */
+    val signedIn = CompletableDeferred<Unit>()
 
     private val opened = CompletableDeferred<Unit>()
     val hasOpened: Boolean get() = opened.isCompleted
@@ -109,12 +102,8 @@ internal class Socket(
         val interval = heartbeatMs.coerceAtLeast(100)
         scope.launch {
             while (true) {
-                delay(if (isServerDriven) untilOverdue(interval) else (interval * Random.nextDouble(0.75, 0.95)).toLong())
-                if (!isServerDriven) {
-                    launch { ping(interval) }
-                } else if (untilOverdue(interval) <= 0 && !ping(interval)) {
-                    break
-                }
+                delay(untilOverdue(interval))
+                if (untilOverdue(interval) <= 0 && !ping(interval)) break
             }
         }
     }
@@ -165,10 +154,7 @@ internal class Socket(
             retryAfterMs = null
             try {
                 for ((type, body) in (json.parseToJsonElement(text) as? JsonObject).orEmpty()) {
-                    if (type == "heartbeat") {
-                        isServerDriven = true
-                        send("heartbeat", JsonObject(emptyMap()))
-                    }
+                    if (type == "heartbeat") send("heartbeat", JsonObject(emptyMap()))
                     if (!respond(type, body)) onFrame(type, body)
                 }
             } catch (_: IllegalArgumentException) {
@@ -199,7 +185,9 @@ internal class Socket(
                 val id = body.decode<Reply>().id
                 if (id != subscribeId) complete(id, Result.success(body))
             }
-            "snapshot", "subscribed" -> subscribeId?.let { complete(it, Result.success(body)) }
+            "snapshot" -> subscribeId?.let { complete(it, Result.success(body)) }
+            // An anonymous connection gets no `ready`, so only this response to `subscribe` shows that the server is old.
+            "subscribed" -> throw serverTooOld()
             "error" -> {
                 val error = body.decode<ErrorFrame>().toException()
                 retryAfterMs = error.retryAfterMs
@@ -221,6 +209,8 @@ internal class Socket(
         pending.remove(id)
     }
 }
+
+internal fun serverTooOld(): HubbubException = HubbubException("protocol_error", "the server is too old; upgrade it to 0.6.0 or later")
 
 private fun closeError(code: Int): HubbubException = when (code) {
     4100 -> HubbubException("bad_request", "the server refused the connection's first request")

@@ -11,9 +11,8 @@ import kotlinx.coroutines.sync.Mutex
 import kotlinx.coroutines.sync.withLock
 import kotlinx.serialization.json.JsonElement
 
-/** These keep a `subscribe` below the size at which the server closes the connection, even if every character is escaped. */
+/** Keeps a `subscribe` below the size at which the server closes the connection, even if every character is escaped. */
 internal const val NAME_LENGTH_MAX = 1_024
-private const val TOKEN_LENGTH_MAX = 8_192
 
 /** A request to view a room. [room] is filled in by the first response if only [name] was given. */
 internal class Subscription(var room: String?, val name: String?, val wantsReactions: Boolean, val tokenProvider: (suspend () -> String)?) {
@@ -65,9 +64,11 @@ internal class Subscriptions(
 
     /** Makes one attempt to subscribe again from the room's cursor. A failure is thrown, and does not end the subscription. */
     suspend fun replay(socket: Socket, room: String) {
-        val subscription = all.value.find { it.room == room && it.recent.isCompleted } ?: return
-        request(socket, subscription, isReplay = true)
+        request(socket, find(room) ?: return, isReplay = true)
     }
+
+    /** The subscription to [room], if it has started. */
+    fun find(room: String): Subscription? = all.value.find { it.room == room && it.recent.isCompleted }
 
     fun remove(room: String) {
         for (subscription in all.value) {
@@ -109,8 +110,7 @@ internal class Subscriptions(
 
     /** Throws if the request must be repeated. */
     private suspend fun request(socket: Socket, subscription: Subscription, isReplay: Boolean) {
-        val token = subscription.token ?: subscription.tokenProvider?.let { timing.callback("the viewer token provider", it).trim() }
-        if (token.orEmpty().length > TOKEN_LENGTH_MAX) throw HubbubException("callback_failed", "the viewer token is too long", true)
+        val token = subscription.token ?: subscription.tokenProvider?.let { timing.token("the viewer token provider", it) }
         turn.withLock {
             val room = subscription.room
             val after = room?.takeIf { subscription.recent.isCompleted }?.let(delivery::cursor)

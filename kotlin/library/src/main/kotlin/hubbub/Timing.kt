@@ -13,6 +13,9 @@ import kotlin.random.Random
 /** The time allowed for a token request or one of the application's callbacks. */
 internal const val CALL_TIMEOUT_MS = 10_000L
 
+/** Keeps a frame below the size at which the server closes the connection, even if every character is escaped. */
+private const val TOKEN_LENGTH_MAX = 8_192
+
 /**
  * The client's dispatchers and clock, which tests replace.
  *
@@ -36,6 +39,13 @@ internal class Timing(
         } finally {
             work.cancel()
         }
+    }
+
+    /** Like [callback], for a token that is sent in a frame. */
+    suspend fun token(name: String, provider: suspend () -> String): String {
+        val token = callback(name, provider).trim()
+        if (token.length > TOKEN_LENGTH_MAX) throw HubbubException("callback_failed", "$name returned a token that is too long", true)
+        return token
     }
 }
 

@@ -1,4 +1,4 @@
-// Keeps the pins, reaction totals and other state of subscribed rooms, from the frames of protocol level 5. Performs no I/O.
+// Keeps the pins, reaction totals and other state of subscribed rooms. Performs no I/O.
 
 package hubbub
 
@@ -65,13 +65,12 @@ internal class Views {
     private val rooms = HashMap<String, ViewState>()
 
     fun subscribed(frame: Subscribed, page: Page) {
-        val totalsFrom = frame.totalsFrom ?: return remove(page.room)
         val state = ViewState(frame.installation, page.head, frame.viewers, frame.options ?: ViewerOptions())
         for (entry in frame.pins) state.pin(entry)
         val previous = rooms.put(page.room, state)
         if (previous != null && previous.installation == frame.installation && frame.start == "resumed") {
             val deleted = page.events.mapNotNull { it.bodyOf<ChangeBody>("delete")?.target }.toSet()
-            state.totals.putAll(previous.totals.filterKeys { it < totalsFrom && it !in deleted && !state.pins.containsKey(it) })
+            state.totals.putAll(previous.totals.filterKeys { it < frame.totalsFrom && it !in deleted && !state.pins.containsKey(it) })
         }
         update(page.room) { it.count(page.totals, page.head) }
     }

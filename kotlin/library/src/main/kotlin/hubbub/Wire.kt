@@ -51,7 +51,7 @@ internal class Event(
     fun toMessage(): Message? = bodyOf<MessageBody>("message")?.run {
         val files = attachments.map { it.toAttachment() }
         val sentAt = origin?.at ?: at
-        Message(room, seq, ordinal, sentAt, user, text, reply, thread?.root, custom, files, encrypted != null, origin != null, silent)
+        Message(room, seq, ordinal, sentAt, user, text, reply, thread?.root, custom, files, encrypted != null, origin != null, silent, at)
     }
 
     /** Returns the message, or the change to messages, that this event holds. */
@@ -176,13 +176,13 @@ internal fun MutableMap<Long, Message>.applyEdit(edit: RoomEvent.Edited) {
 @Serializable
 internal class Author(val user: String, val name: String)
 
-/** The fields of `snapshot` or `subscribed` that are not in [Page]. Only a snapshot has [totalsFrom]. */
+/** The fields of `snapshot` that are not in [Page]. */
 @Serializable
 internal class Subscribed(
     val installation: String,
     @SerialName("heartbeat_ms") val heartbeatMs: Long,
     val start: String,
-    @SerialName("totals_from") val totalsFrom: Long? = null,
+    @SerialName("totals_from") val totalsFrom: Long,
     val pins: List<ViewerEntry> = emptyList(),
     val viewers: Int = 0,
     val options: ViewerOptions? = null,
@@ -234,6 +234,9 @@ internal class FloatingReactions(val counts: Map<String, Int>)
 
 @Serializable
 internal class UnsubscribedFrame(val room: String, val reason: String)
+
+@Serializable
+internal class TokenExpiringFrame(val room: String? = null)
 
 @Serializable
 internal class TypingFrame(val room: String, val users: List<String>)

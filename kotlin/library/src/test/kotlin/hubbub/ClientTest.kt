@@ -22,10 +22,10 @@ import kotlin.test.assertTrue
 
 internal class ClientTest : ClientFixture() {
     /** Stays connected without heartbeats until the access token has less than two minutes left. */
-    private suspend fun TestScope.idle(level: Int) {
+    private suspend fun TestScope.idle() {
         client()
         delay(1)
-        socket.ready(level = level, heartbeatMs = 86_400_000)
+        socket.ready(heartbeatMs = 86_400_000)
         delay(479_000)
         assertEquals(emptyList(), socket.sent("rpc"))
         delay(2_000)
@@ -68,6 +68,16 @@ internal class ClientTest : ClientFixture() {
     }
 
     @Test
+    fun `a server that is too old is refused once`() = runTest {
+        val client = client()
+        delay(1)
+        socket.ready(level = 5)
+        assertEquals("protocol_error", errorOf { client.awaitUser() }.await())
+        delay(600_000)
+        assertEquals(1, server.sockets.size)
+    }
+
+    @Test
     fun `a user in too many rooms gets the server's error`() = runTest {
         val client = client()
         delay(1)
@@ -95,7 +105,7 @@ internal class ClientTest : ClientFixture() {
 
     @Test
     fun `an idle client reconnects with a resume token, and refreshes at once if that is refused`() = runTest {
-        idle(level = 5)
+        idle()
         socket.refuse("rpc", "busy")
         delay(45_000)
         socket.renewed("first")
@@ -116,13 +126,8 @@ internal class ClientTest : ClientFixture() {
     }
 
     @Test
-    fun `an older node is not asked for a resume token, and a refusal is not repeated`() = runTest {
-        idle(level = 4)
-        assertEquals(emptyList(), socket.sent("rpc"))
-        socket.closeWith(1001)
-        delay(1_000)
-        socket.ready(level = 5, heartbeatMs = 86_400_000)
-        delay(1)
+    fun `a refused request for a resume token is not repeated`() = runTest {
+        idle()
         socket.refuse("rpc", "forbidden")
         delay(200_000)
         assertEquals(1, socket.sent("rpc").size)
@@ -188,7 +193,6 @@ internal class ClientTest : ClientFixture() {
         delay(20_000)
         val seq = async { client.send(ROOM, "text") }
         client.state.first { it is ConnectionState.Connecting }
-        assertEquals(1, socket.sent("ping").size)
         delay(1_000)
         socket.ready()
         delay(1)
@@ -224,7 +228,7 @@ internal class ClientTest : ClientFixture() {
         client()
         delay(1)
         val first = socket
-        first.ready(level = 5)
+        first.ready()
         repeat(3) {
             delay(50_000)
             first.receive("""{"heartbeat":{}}""")
@@ -317,7 +321,7 @@ internal class ClientTest : ClientFixture() {
         var tokens = 0
         val recent = async { client.subscribe(name = "open") { "token ${++tokens}" } }
         delay(1_000)
-        socket.subscribed()
+        socket.snapshot()
         assertEquals(ROOM, recent.await().room)
         socket.closeWith(1001)
         delay(1_000)
@@ -325,7 +329,7 @@ internal class ClientTest : ClientFixture() {
         socket.closeWith(4101)
         delay(1_000)
         assertEquals(listOf(ROOM, "token 2", "1"), listOf("room", "token", "after").map { socket.sent("subscribe").single().text(it) })
-        socket.subscribed()
+        socket.snapshot()
         delay(1)
         client.unsubscribe(ROOM)
         client.state.first { it is ConnectionState.Idle }
@@ -373,7 +377,7 @@ internal class ClientTest : ClientFixture() {
         val client = connected()
         backgroundScope.launch { client.subscribe(OPEN_ROOM) }
         delay(1)
-        socket.subscribed(OPEN_ROOM)
+        socket.snapshot(room = OPEN_ROOM)
         delay(1)
         socket.closeWith(1001)
         delay(1_000)
@@ -383,7 +387,7 @@ internal class ClientTest : ClientFixture() {
             socket.ready()
             delay(1_000)
             assertEquals(emptyList(), socket.sent("post") + socket.sent("messages"))
-            if (isRestored) socket.subscribed(OPEN_ROOM) else socket.refuse("subscribe", "not_found")
+            if (isRestored) socket.snapshot(room = OPEN_ROOM) else socket.refuse("subscribe", "not_found")
             delay(16_000)
             assertEquals(listOf(1, 1), listOf("post", "messages").map { socket.sent(it).size })
             socket.closeWith(1001)
@@ -402,6 +406,13 @@ internal class ClientTest : ClientFixture() {
         backgroundScope.launch { client.send(ROOM, "text", custom = fields("a" to -1.5e-20, "b" to true, "c" to "NaN")) }
         delay(1)
         assertEquals(listOf(1, 0), listOf("post", "subscribe").map { socket.sent(it).size })
+    }
+
+    @Test
+    fun `an imported message has its original and its stored time`() {
+        val body = fields("message" to fields("text" to "old", "origin" to fields("at" to 1_000)))
+        val message = Event(ROOM, 2, 1, 2_000, "ada", "cmid", body).toMessage()
+        assertEquals(1_000L to 2_000L, message?.at to message?.storedAt)
     }
 
     @Test

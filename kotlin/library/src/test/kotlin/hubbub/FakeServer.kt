@@ -70,7 +70,7 @@ internal class FakeSocket(private val request: Request, val listener: WebSocketL
 
     fun receive(text: String) = listener.onMessage(this, text)
 
-    fun ready(user: String = ME, level: Int = 4, heartbeatMs: Long = 30_000) {
+    fun ready(user: String = ME, level: Int = 6, heartbeatMs: Long = 30_000) {
         val rooms = """[{"room":"$ROOM","head":1}]"""
         receive("""{"ready":{"user":"$user","level":$level,"installation":"one","now":0,"heartbeat_ms":$heartbeatMs,"rooms":$rooms}}""")
     }
@@ -84,16 +84,10 @@ internal class FakeSocket(private val request: Request, val listener: WebSocketL
     fun message(seq: Int, cmid: String = "cmid") =
         receive("""{"event":{"room":"$ROOM","seq":$seq,"ordinal":1,"at":1,"user":"u","cmid":"$cmid","body":{"message":{"text":"t"}}}}""")
 
-    /** Accepts the last `subscribe`. */
-    fun subscribed(room: String = ROOM) {
+    /** Accepts the last `subscribe`. [rest] holds the other fields of the snapshot. */
+    fun snapshot(rest: String = """"head":1,"start":"recent"""", room: String = ROOM) {
         receive("""{"ok":{"id":${sent("subscribe").last()["id"]}}}""")
-        receive("""{"subscribed":{"room":"$room","installation":"one","heartbeat_ms":30000,"head":1,"start":"recent"}}""")
-    }
-
-    /** Accepts the last `subscribe` as a node of level 5 does. [rest] holds the other fields of the snapshot. */
-    fun snapshot(rest: String) {
-        receive("""{"ok":{"id":${sent("subscribe").last()["id"]}}}""")
-        receive("""{"snapshot":{"room":"$ROOM","installation":"one","heartbeat_ms":30000,"totals_from":1,$rest}}""")
+        receive("""{"snapshot":{"room":"$room","installation":"one","heartbeat_ms":30000,"totals_from":1,$rest}}""")
     }
 
     fun refuse(type: String, code: String) = receive("""{"error":{"id":${sent(type).last()["id"]},"code":"$code"}}""")

@@ -78,12 +78,12 @@ internal class RestTest : ClientFixture() {
     }
 
     @Test
-    fun `data_only is sent only when it is asked for`() = runTest {
+    fun `data_only is off unless it is asked for`() = runTest {
         val client = connected()
         server.responses += listOf(200 to """{"id":"abc"}""", 200 to """{"id":"abc"}""")
         client.registerPush("token")
         client.registerPush("token", dataOnly = true)
-        assertEquals(listOf(null, "true"), server.calls.takeLast(2).map { it.second.text("data_only") })
+        assertEquals(listOf("false", "true"), server.calls.takeLast(2).map { it.second.text("data_only") })
     }
 
     @Test

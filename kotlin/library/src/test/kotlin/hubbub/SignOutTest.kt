@@ -39,12 +39,13 @@ internal class SignOutTest : ClientFixture() {
     }
 
     @Test
-    fun `without a device, a failure of the server or the provider only closes the client`() = runTest {
+    fun `without a device, a failure of the server or the provider is thrown too`() = runTest {
         var token: String? = "jwt"
         val client = connected(Credentials.Token { checkNotNull(token) })
         token = null
         server.responses += listOf(problem(503, "unavailable"), problem(401, "token_expired"))
-        repeat(2) { client.signOut() }
+        assertEquals("unavailable", errorOf { client.signOut() }.await())
+        assertEquals("callback_failed", errorOf { client.signOut() }.await())
         assertEquals(2, logouts.size)
         assertIs<ConnectionState.Closed>(client.state.value)
     }

@@ -1,4 +1,4 @@
-// Subscriptions at protocol level 5: delivery without reactions, and the state of a room.
+// Subscriptions: delivery without reactions, and the state of a room.
 
 package hubbub
 
@@ -135,7 +135,7 @@ class ViewersTest {
         assertEquals(mapOf(3L to 4), counts())
         views.subscribed(snapshot("skipped"), Page(ROOM, head = 40))
         assertTrue(counts().isEmpty())
-        views.subscribed(Subscribed("one", 30_000, "resumed"), Page(ROOM, head = 40))
+        views.remove(ROOM)
         assertNull(views.all.value[ROOM])
     }
 

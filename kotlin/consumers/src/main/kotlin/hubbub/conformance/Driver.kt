@@ -80,6 +80,7 @@ private class Participant(private val name: String, parent: CoroutineScope, star
             }
             "subscribe" -> {
                 val token = command.optional("token")?.let { suspend { it } }
+                    ?: command.optional("token_url")?.let { suspend { download(it) } }
                 val options = SubscribeOptions(room, command.optional("name"), reactionEvents = hasChanges)
                 return objectOf("room" to client.subscribe(options, token).room)
             }

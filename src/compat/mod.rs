@@ -1,6 +1,0 @@
-//! What this crate keeps only for earlier releases and the programs written against them.
-
-#[rustfmt::skip]
-pub mod aliases;
-pub mod app;
-pub mod file_transfer;
