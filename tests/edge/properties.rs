@@ -143,3 +143,17 @@ fn outbox_discards_whatever_follows_the_close_frame() {
     assert_eq!(outbox.slices(&mut slices), 1);
     assert_eq!(&*slices[0], b"close");
 }
+
+#[test]
+fn a_page_displaces_events_but_not_responses() {
+    let chunk = |bytes: usize, class| Chunk { bytes: Bytes::from(vec![0; bytes]), frames: 1, class };
+    let mut outbox = Outbox::new(Tick(0), false);
+    let mut effects = Effects::default();
+    outbox.push(chunk(1_000, Class::Durable { room: 1, head: 7 }), &LIMITS, &mut effects).unwrap();
+    assert!(outbox.try_push_page(chunk(1_000, Class::Direct), &LIMITS, &mut effects));
+    assert_eq!(std::mem::take(&mut effects.behind), [(1, 7)]);
+
+    outbox.push(chunk(500, Class::Durable { room: 2, head: 1 }), &LIMITS, &mut effects).unwrap();
+    assert!(!outbox.try_push_page(chunk(1_000, Class::Direct), &LIMITS, &mut effects));
+    assert_eq!((outbox.bytes(), outbox.response_bytes(), effects), (1_500, 1_000, Effects::default()));
+}

@@ -9,7 +9,7 @@ use schema::client::History;
 use schema::rest::Page;
 use schema::server::Typing;
 use schema::wire::Format;
-use schema::{ClientEvent, CloseCode, ConnectionId, RoomId, ServerEvent};
+use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent};
 
 use crate::support::edge::{TestEdge, message, room, user};
 use crate::support::ws_client::{Client, Received};
@@ -155,6 +155,43 @@ fn unread_responses_close_the_connection_at_the_outbox_limit() {
             Received::Close(code, _) => return assert_eq!(code, Some(CloseCode::Slow.number())),
             other => panic!("{other:?}"),
         }
+    }
+}
+
+#[test]
+fn pages_that_do_not_fit_get_busy_and_the_connection_stays_open() {
+    // The second size exceeds the whole outbox.
+    for text_bytes in [500 << 10, 2 << 20] {
+        let edge = TestEdge::with(without_slow_timeout());
+        let (mut client, connection) = edge.member(user(1), &[room(1)]);
+        let (mut neighbour, _) = edge.member(user(2), &[room(2)]);
+        let ServerEvent::Event(event) = message(room(1), 1, &"x".repeat(text_bytes)).event().clone() else { panic!() };
+        let format = Format::Json;
+        let bytes = format.encode(&Page { room: room(1), from: 1, to: 1, head: 1, ordinal: 1, events: vec![event], marks: Vec::new() });
+        let send_page = |id| {
+            let page = EncodedPage { room: room(1), to: 1, head: 1, format, bytes: bytes.clone() };
+            edge.send_command(WorkerCommand::Page { connection, id, page });
+        };
+        for id in 1..=40 {
+            send_page(id);
+            edge.broadcast(room(2), vec![message(room(2), id.into(), "the page has been handled")]);
+            assert_eq!(next_seq(&mut neighbour), u64::from(id));
+        }
+
+        let mut refused = Vec::new();
+        for id in 1..=40 {
+            match client.event() {
+                ServerEvent::History(page) => assert_eq!(page.id, id),
+                ServerEvent::Error(refusal) => {
+                    assert_eq!((refusal.id, refusal.code), (id, ErrorCode::Busy));
+                    refused.push(id);
+                }
+                other => panic!("{other:?}"),
+            }
+        }
+        assert!(refused[0] > 1);
+        send_page(refused[0]);
+        assert!(matches!(client.event(), ServerEvent::History(page) if page.id == refused[0]));
     }
 }
 

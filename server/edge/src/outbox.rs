@@ -2,7 +2,8 @@
 //!
 //! At the limit, ephemeral events are dropped first. Then the room whose events do not fit switches to *pull* mode: its events are
 //! withheld, and the client receives `behind` once and catches up through `history` at its own pace. No durable event is lost. Room events
-//! may not use the last sixteenth of the limit, which leaves space for responses and `behind` itself.
+//! and pages may not use the last sixteenth of the limit, which leaves space for small responses and `behind` itself. A page that does not
+//! fit is refused, and the client requests it again.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::IoSlice;
@@ -18,6 +19,13 @@ const NOTICES_AT_ONCE: usize = 32;
 pub struct OutboxLimits {
     pub bytes_max: usize,
     pub frames_max: usize,
+}
+
+impl OutboxLimits {
+    /// The part that room events and pages may use.
+    fn without_reserve(&self) -> Self {
+        Self { bytes_max: self.bytes_max - self.bytes_max / 16, frames_max: self.frames_max - self.frames_max / 16 }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +140,34 @@ impl Outbox {
             }
         }
         Ok(())
+    }
+
+    /// Queues a page, at the expense of queued events if necessary. Returns false if earlier responses leave no space for it. An empty
+    /// outbox takes a page of any size, so a client that reads always makes progress.
+    pub fn try_push_page(&mut self, page: Chunk, limits: &OutboxLimits, effects: &mut Effects) -> bool {
+        let limits = limits.without_reserve();
+        if self.has_bytes() && !self.fits_within(&page, &limits, limits.bytes_max) {
+            let response_bytes = self.response_bytes();
+            if response_bytes > 0 && response_bytes + page.bytes.len() > limits.bytes_max {
+                return false;
+            }
+            effects.ephemerals_dropped += self.drop_ephemerals();
+            if !self.fits_within(&page, &limits, limits.bytes_max) {
+                self.withhold_durables(effects);
+            }
+            if self.has_bytes() && !self.fits_within(&page, &limits, limits.bytes_max) {
+                return false;
+            }
+        }
+        self.append(page);
+        true
+    }
+
+    /// The unwritten bytes that cannot be dropped or withheld, without the initial sync.
+    pub fn response_bytes(&self) -> usize {
+        let chunks = self.chunks.iter().enumerate().skip(usize::from(self.has_initial_sync));
+        let responses = chunks.filter(|(_, chunk)| chunk.class == Class::Direct);
+        responses.map(|(position, chunk)| chunk.bytes.len() - if position == 0 { self.written } else { 0 }).sum()
     }
 
     /// Queues a `behind` notice. More rooms can fall behind than the outbox holds frames, for example during a bot's long initial sync.
@@ -274,13 +310,20 @@ impl Outbox {
     }
 
     fn fits(&self, chunk: &Chunk, limits: &OutboxLimits) -> bool {
-        let reserve = if chunk.class == Class::Direct { 0 } else { 16 };
-        let usable = |max: usize| max - max.checked_div(reserve).unwrap_or(0);
-        let (bytes, frames) = match self.chunks.front().filter(|_| self.has_initial_sync) {
-            Some(sync) => (self.bytes + self.written - sync.bytes.len(), self.frames - usize::from(sync.frames)),
-            None => (self.bytes, self.frames),
+        let unreserved = limits.without_reserve();
+        // Even behind a response that is larger than the outbox, the reserve stays available.
+        self.fits_within(chunk, if chunk.class == Class::Direct { limits } else { &unreserved }, unreserved.bytes_max)
+    }
+
+    /// The front chunk counts as at most `front_bytes_max`.
+    fn fits_within(&self, chunk: &Chunk, limits: &OutboxLimits, front_bytes_max: usize) -> bool {
+        let (free_bytes, free_frames) = match self.chunks.front() {
+            Some(sync) if self.has_initial_sync => (sync.bytes.len() - self.written, usize::from(sync.frames)),
+            Some(front) => ((front.bytes.len() - self.written).saturating_sub(front_bytes_max), 0),
+            None => (0, 0),
         };
-        bytes + chunk.bytes.len() <= usable(limits.bytes_max) && frames + usize::from(chunk.frames) <= usable(limits.frames_max)
+        self.bytes - free_bytes + chunk.bytes.len() <= limits.bytes_max
+            && self.frames - free_frames + usize::from(chunk.frames) <= limits.frames_max
     }
 
     fn drop_ephemerals(&mut self) -> u32 {

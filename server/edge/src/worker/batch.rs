@@ -20,11 +20,10 @@ pub(super) enum Kind {
     Chunk(Class),
     /// Sent before the output that was held for it.
     InitialSync,
-    /// A history page. It can end the room's pull mode; see `Outbox::page`.
+    /// The response to the read request `id`. If it does not fit, the client gets `busy` instead.
     Page {
-        room: u32,
-        to: u64,
-        head: u64,
+        id: u32,
+        end: Option<PageEnd>,
     },
     /// Has no bytes, and switches the room to pull mode.
     Pull(Pull),
@@ -32,6 +31,14 @@ pub(super) enum Kind {
     Close {
         keep_queued: bool,
     },
+}
+
+/// Where a history page of a subscribed room ends. It can end the room's pull mode; see `Outbox::page`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct PageEnd {
+    pub room: u32,
+    pub to: u64,
+    pub head: u64,
 }
 
 /// Frames that are written as one buffer.

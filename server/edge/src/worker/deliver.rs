@@ -5,12 +5,12 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice, Write};
 
 use bytes::Bytes;
-use schema::server::Behind;
-use schema::{CloseCode, ServerEvent};
+use schema::server::{Behind, Refusal};
+use schema::{CloseCode, ErrorCode, ServerEvent};
 use socket2::SockRef;
 
 use super::IoWorker;
-use super::batch::{FrameBatch, Kind};
+use super::batch::{FrameBatch, Kind, PageEnd};
 use super::messages::encode_frame;
 use super::read::may_read;
 use crate::frame::write_close;
@@ -159,9 +159,13 @@ impl IoWorker {
                 let rooms = &self.rooms;
                 outbox.push_initial_sync(batch.chunk(format, level), |number| batch.synced_head(rooms.id(number)));
             }
-            Kind::Page { room, to, head } => {
-                outbox.push(batch.chunk(format, level), &limits, &mut effects)?;
-                outbox.page(room, to, head, &mut effects);
+            Kind::Page { id, end } => {
+                if !outbox.try_push_page(batch.chunk(format, level), &limits, &mut effects) {
+                    let busy = Chunk { bytes: encode_frame(format, &outbox_full(id)).into(), frames: 1, class: Class::Direct };
+                    outbox.push(busy, &limits, &mut effects)?;
+                } else if let Some(PageEnd { room, to, head }) = end {
+                    outbox.page(room, to, head, &mut effects);
+                }
             }
             Kind::Pull(pull) => outbox.pull(pull, &mut effects),
             Kind::Close { keep_queued } => {
@@ -238,6 +242,12 @@ impl IoWorker {
         self.tally.outbox_bytes = (self.tally.outbox_bytes + after.0).saturating_sub(before.0);
         self.tally.outbox_frames = (self.tally.outbox_frames + after.1).saturating_sub(before.1);
     }
+}
+
+/// The error for a request whose response does not fit. It needs no retry delay, because the client reads it after the queued responses.
+pub(super) fn outbox_full(id: u32) -> ServerEvent {
+    let message = "earlier responses fill this connection's send buffer; repeat the request".to_owned();
+    ServerEvent::Error(Refusal { message, ..Refusal::new(id, ErrorCode::Busy) })
 }
 
 /// Returns the outbox's bytes and frames.

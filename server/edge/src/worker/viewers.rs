@@ -13,6 +13,7 @@ use schema::{CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 use super::IoWorker;
 use super::attention::user_of;
 use super::batch::{FrameBatch, Kind};
+use super::deliver::outbox_full;
 use crate::addresses::{SocketKind, network_key};
 use crate::outbox::{Class, Outbox};
 use crate::rooms::Subscriber;
@@ -96,7 +97,12 @@ impl IoWorker {
         let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("a subscription starts with `subscribed`") };
         let room = frame.room;
         let head = frame.head;
+        let has_space = self.has_space_for_snapshot(connection);
         let Some(index) = self.slab.find(connection) else { return self.report_left(room) };
+        if !has_space {
+            self.send_encoded(index, EncodedEvent::new(outbox_full(id)));
+            return self.report_left(room);
+        }
         let was_viewer = self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER));
         if !was_viewer && self.viewed_rooms(index) >= SUBSCRIPTIONS_MAX {
             let message = format!("a connection can view at most {SUBSCRIPTIONS_MAX} rooms");
@@ -109,6 +115,17 @@ impl IoWorker {
         self.count_viewers(room, i32::from(!was_viewer));
         self.send_start(index, room, vec![done(id, room, Some(head)), subscribed]);
         self.set_lease(connection, Some(room), lease.unwrap_or_default());
+    }
+
+    /// A snapshot cannot be refused once its subscription has started, so half of the outbox must be free of responses before that.
+    fn has_space_for_snapshot(&mut self, connection: ConnectionId) -> bool {
+        let Some(index) = self.slab.find(connection) else { return true };
+        if self.slab.at(index).phase != Phase::Live {
+            return true;
+        }
+        self.flush_writes();
+        let response_bytes = self.slab.at(index).outbox.as_ref().map_or(0, |outbox| outbox.response_bytes());
+        response_bytes <= self.shared.limits.outbox_bytes_max / 2
     }
 
     fn send_start(&mut self, index: u32, room: RoomId, frames: Vec<EncodedEvent>) {

@@ -8,7 +8,7 @@ use schema::hash::FastMap;
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
 use super::IoWorker;
-use super::batch::{FrameBatch, Kind, page_frame};
+use super::batch::{FrameBatch, Kind, PageEnd, page_frame};
 use super::fan_out::FanOut;
 use super::read::may_read;
 use crate::WorkerEvent;
@@ -250,9 +250,10 @@ impl IoWorker {
 
     pub(super) fn send_encoded(&mut self, index: u32, event: EncodedEvent) {
         let (is_response, kind) = match event.event() {
-            ServerEvent::Ok(_) | ServerEvent::StateHash(_) | ServerEvent::Pong(_) | ServerEvent::Rpc(_) | ServerEvent::Messages(_) => {
+            ServerEvent::Ok(_) | ServerEvent::StateHash(_) | ServerEvent::Pong(_) | ServerEvent::Rpc(_) => {
                 (true, Kind::Chunk(Class::Direct))
             }
+            ServerEvent::Messages(page) => (true, Kind::Page { id: page.id, end: None }),
             ServerEvent::Error(refusal) => (refusal.id != 0, Kind::Chunk(Class::Direct)),
             ServerEvent::Typing(_)
             | ServerEvent::Presence(_)
@@ -273,7 +274,7 @@ impl IoWorker {
         if let Some(number) = number.filter(|number| self.slab.at(index).outbox.as_ref().is_some_and(|outbox| outbox.is_pulling(*number))) {
             self.send_held_events(page.room, number, index);
         }
-        let kind = number.map_or(Kind::Chunk(Class::Direct), |room| Kind::Page { room, to: page.to, head: page.head });
+        let kind = Kind::Page { id, end: number.map(|room| PageEnd { room, to: page.to, head: page.head }) };
         let frame = page_frame(id, page, self.slab.at(index).level);
         self.delivery.send(index, FrameBatch::frame(frame, kind));
         self.on_response(index);
