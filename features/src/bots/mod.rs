@@ -6,15 +6,17 @@ mod payload;
 mod rendered;
 pub mod slack;
 
+use schema::client::RoomCommand;
 use schema::record::{BotRecord, CommandRecord, IncomingWebhookRecord, Record};
-use schema::{ErrorCode, UserId};
+use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use serde_json::Value;
 use store::{Expect, Records, RecordsExt};
 
 use crate::Error;
 use crate::integrations::{Registry, validate};
-use crate::personal::{BoxFuture, PersonalData};
+use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
+use crate::privacy::hand_over;
 
 const BOTS_MAX: usize = 1_000;
 
@@ -36,6 +38,10 @@ impl Bots {
         self.registry.current().bots.clone()
     }
 
+    pub fn contains(&self, user: UserId) -> bool {
+        self.registry.is_bot(user)
+    }
+
     pub fn check_capacity(&self) -> Result<(), Error> {
         validate::capacity("bots", self.registry.current().bots.len(), BOTS_MAX)
     }
@@ -51,6 +57,28 @@ impl Bots {
     pub async fn register(&self, user: UserId) -> Result<(), Error> {
         self.registry.host.records().store(&BotRecord { user }, Expect::Absent).await?;
         self.registry.publish().await
+    }
+
+    /// Removes the bot from its rooms, and hands over those that it owns. The members of a direct room never change.
+    pub async fn leave_rooms(&self, bot: UserId) -> Result<(), Error> {
+        let host = &self.registry.host;
+        let mut rooms = Vec::new();
+        for room in host.all_rooms_of(bot).await? {
+            let kind = host.room(room).await?.map(|view| view.kind);
+            if kind.is_some_and(|kind| kind != RoomKind::Direct) {
+                rooms.push((kind == Some(RoomKind::Workspace), room));
+            }
+        }
+        // Channels come before their workspaces.
+        rooms.sort_by_key(|(is_workspace, _)| *is_workspace);
+        for (_, room) in rooms {
+            let Some(role) = host.role(room, bot).await? else { continue };
+            if role == Role::Owner && !host.is_deleted(room).await? {
+                hand_over(host, room).await?;
+            }
+            host.submit_new(UserId::SYSTEM, room, RoomCommand::Kick { user: bot }).await?;
+        }
+        Ok(())
     }
 
     /// Also deletes the bot's incoming webhooks and commands.
@@ -85,6 +113,16 @@ impl PersonalData for Bots {
             if is_bot(self.registry.host.records(), user).await? {
                 self.unregister(user).await?;
             }
+            Ok(())
+        })
+    }
+}
+
+impl RoomData for Bots {
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            let posts_to_room = |record: &IncomingWebhookRecord| record.webhook.room == room;
+            rows::delete_where(self.registry.host.records(), IncomingWebhookRecord::partition(), posts_to_room).await?;
             Ok(())
         })
     }

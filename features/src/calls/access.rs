@@ -19,6 +19,9 @@ impl Calls {
         if self.host.is_disabled(user).await? {
             return Err(forbidden("this account is disabled"));
         }
+        if room == RoomId::direct(user, UserId::ASSISTANT) {
+            return Err(forbidden("the assistant cannot be called"));
+        }
         if seat == Seat::Viewer {
             return Ok(self.host.authorize(user, room, Action::Read).await?);
         }

@@ -27,7 +27,8 @@ impl Moderation {
         }
         for entry in &mut found {
             let is_built_in = [UserId::SYSTEM, UserId::ASSISTANT].contains(&entry.user);
-            entry.external = !workspaces.is_empty() && entry.workspaces.is_empty() && !is_built_in && !host.is_bot(entry.user).await?;
+            let shares_none = !workspaces.is_empty() && entry.workspaces.is_empty();
+            entry.external = shares_none && !is_built_in && !host.is_bot(entry.user).await? && !host.is_deleted_account(entry.user).await?;
         }
         Ok(found)
     }

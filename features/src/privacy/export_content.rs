@@ -155,9 +155,17 @@ impl Content<'_> {
     }
 
     async fn write_file(&self, archive: &mut ZipStream, file: &FileRecord) -> anyhow::Result<()> {
-        archive.add_file(&format!("files/{}/{}", file.id, file.name), file.size(), self.files.read(file)).await?;
+        archive.add_file(&format!("files/{}/{}", file.id, exported_name(file)), file.size(), self.files.read(file)).await?;
         self.progress.advance();
         Ok(())
+    }
+}
+
+/// Pictures, emoji and stickers are stored without a file extension, which a desktop needs to open them.
+fn exported_name(file: &FileRecord) -> String {
+    match file.content_type.strip_prefix("image/") {
+        Some(extension) if file.asset.is_some() && !file.name.contains('.') => format!("{}.{extension}", file.name),
+        _ => file.name.clone(),
     }
 }
 

@@ -7,7 +7,7 @@ use schema::record::ErasureRow;
 use schema::rest::ErasureStage;
 use schema::{EventBody, Role, RoomId, RoomKind, UserId};
 
-use crate::Host;
+use crate::{Error, Host};
 
 const PAGE: usize = 1_000;
 
@@ -30,11 +30,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
     let is_deleted = host.is_deleted(room).await?;
     let role = host.role(room, user).await?;
     if let Some(role) = role {
-        if role == Role::Owner
-            && !is_deleted
-            && let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await?
-        {
-            submit(RoomCommand::Role { user: successor, role: Role::Owner }).await?;
+        if role == Role::Owner && !is_deleted && hand_over(host, room).await? {
             erasure.rooms_handed_over += 1;
         }
         submit(RoomCommand::Kick { user }).await?;
@@ -52,6 +48,13 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
         submit(RoomCommand::DeleteRoom).await?;
     }
     Ok(())
+}
+
+/// Makes the senior member an owner, unless an enabled person owns the room already. Returns whether it did.
+pub(crate) async fn hand_over(host: &Host, room: RoomId) -> Result<bool, Error> {
+    let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await? else { return Ok(false) };
+    host.submit_new(UserId::SYSTEM, room, RoomCommand::Role { user: successor, role: Role::Owner }).await?;
+    Ok(true)
 }
 
 /// Whether the room's history has the user's removal. It reads the newest events first.

@@ -15,4 +15,5 @@ pub use eraser::{Accounts, Eraser};
 pub use erasures::{Erasures, is_erased};
 pub use exports::Exports;
 pub use index::{Indexer, rooms as rooms_ever_joined};
+pub(crate) use leave::hand_over;
 pub use ledger::{Ledger, LedgerEntry};

@@ -86,4 +86,7 @@ pub struct DisabledCause {
     /// Whether a server ban is the only cause. `None` in a row from release 0.2.0 or earlier.
     #[serde(default)]
     pub ban_only: Option<bool>,
+    /// The account was a bot until it was deleted, so its messages are still marked as a bot's.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deleted_bot: bool,
 }

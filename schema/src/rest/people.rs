@@ -43,6 +43,12 @@ response_bodies! {
         /// When `status_text` expires, as Unix time in milliseconds. No signal announces the expiry.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         status_until: Option<u64>,
+        /// The account cannot sign in, because it was disabled, banned from the server or deleted. The reason is not disclosed.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        disabled: bool,
+        /// The account is a bot, or was one until it was deleted.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        bot: bool,
     }
     /// `GET /v1/users`
     #[cfg_attr(feature = "generate", schemars(rename = "Profiles"))]
@@ -52,7 +58,7 @@ response_bodies! {
         user: UserId,
         /// The caller's workspaces that the user is in.
         workspaces: Vec<RoomId>,
-        /// The caller has a workspace, and shares none with the user. Never true for a bot.
+        /// The caller has a workspace, and shares none with the user. Never true for a bot or a deleted account.
         external: bool,
     }
     Affiliations { users: Vec<Affiliation> }

@@ -9,13 +9,21 @@ use schema::future::boxed;
 use schema::record::{DisabledAccount, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
 use schema::refusal::Reason;
 use schema::rest::{Sanction, SanctionKind};
-use store::{Expect, RecordsExt};
+use store::records::decode;
+use store::{Expect, Range, RecordsExt};
 
 use super::{Auth, Error};
 
 pub(super) const DISABLED: Error = Error::Forbidden("this account is disabled; contact an administrator");
 
 type Row = Extended<DisabledAccount, DisabledCause>;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Cause {
+    Administrator,
+    Ban,
+    DeletedBot,
+}
 
 impl Auth {
     /// Errors: `NoUser`, and those of `set_disabled_by_id`.
@@ -28,7 +36,7 @@ impl Auth {
     pub async fn set_disabled_by_id(&self, user: UserId, disabled: bool) -> Result<(), Error> {
         boxed(async move {
             if disabled {
-                return self.disable(user, false).await;
+                return self.disable(user, Cause::Administrator).await;
             }
             self.check_not_erased(user).await?;
             if self.is_banned(user).await? {
@@ -39,17 +47,26 @@ impl Auth {
         .await
     }
 
+    pub async fn disable_deleted_bot(&self, bot: UserId) -> Result<(), Error> {
+        boxed(self.disable(bot, Cause::DeletedBot)).await
+    }
+
     async fn enable(&self, user: UserId) -> Result<(), Error> {
-        if self.is_disabled(user).await? {
+        let was_disabled = self.is_disabled(user).await?;
+        if was_disabled {
             self.announce(user, AccountChange::Enabled).await?;
         }
-        Ok(self.records().delete(DisabledAccount::key_of(user)).await?)
+        self.records().delete(DisabledAccount::key_of(user)).await?;
+        if was_disabled {
+            self.signal_profile(user);
+        }
+        Ok(())
     }
 
     /// Applies or lifts a server ban. Lifting it leaves an account disabled that was also disabled for another reason.
     pub async fn set_banned(&self, user: UserId, is_banned: bool) -> Result<(), Error> {
         if is_banned {
-            return self.disable(user, true).await;
+            return self.disable(user, Cause::Ban).await;
         }
         let row = self.records().fetch::<Row>(DisabledAccount::key_of(user)).await?;
         if row.is_some_and(|(row, _)| row.extra.ban_only != Some(false)) && !self.is_erased(user).await? {
@@ -66,19 +83,36 @@ impl Auth {
     }
 
     /// Signs the devices out last, so that a concurrent sign-in finds the account disabled when it checks again.
-    async fn disable(&self, user: UserId, by_ban: bool) -> Result<(), Error> {
-        if !self.is_disabled(user).await? {
+    async fn disable(&self, user: UserId, cause: Cause) -> Result<(), Error> {
+        let was_enabled = !self.is_disabled(user).await?;
+        if was_enabled {
             self.announce(user, AccountChange::Disabled).await?;
         }
         let epoch = self.next_epoch(user).await?;
         Box::pin(self.suspend_items(user, epoch)).await?;
         self.put(&LastDisabled { user, at: epoch }, Expect::Any).await?;
         let disable = |row: Option<Row>| {
-            let ban_only = Some(by_ban && row.is_none_or(|row| row.extra.ban_only == Some(true)));
-            Ok(Extended { record: DisabledAccount { user, since: self.now() }, extra: DisabledCause { ban_only } })
+            let before = row.map(|row| row.extra);
+            let ban_only = Some(cause == Cause::Ban && before.is_none_or(|before| before.ban_only == Some(true)));
+            let deleted_bot = cause == Cause::DeletedBot || before.is_some_and(|before| before.deleted_bot);
+            Ok(Extended { record: DisabledAccount { user, since: self.now() }, extra: DisabledCause { ban_only, deleted_bot } })
         };
         self.update(DisabledAccount::key_of(user), disable).await?;
+        if was_enabled {
+            self.signal_profile(user);
+        }
         self.log_out_all(user, None).await
+    }
+
+    /// One entry for each of `users`, in the same order. It is `None` for an enabled account.
+    pub async fn disabled_causes(&self, users: &[UserId]) -> Result<Vec<Option<DisabledCause>>, Error> {
+        let ranges: Vec<Range> = users.iter().map(|user| Range::one(DisabledAccount::key_of(*user))).collect();
+        let mut causes = Vec::with_capacity(users.len());
+        for rows in self.records().scan_all(ranges).await? {
+            let row = rows.first().map(decode::<Row>).transpose()?;
+            causes.push(row.map(|row| row.extra));
+        }
+        Ok(causes)
     }
 
     pub async fn is_disabled(&self, user: UserId) -> Result<bool, Error> {

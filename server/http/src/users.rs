@@ -2,6 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
+use features::bots::Bots;
 use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
 use hubbub_auth::{Identity, profile_of};
@@ -99,19 +100,26 @@ pub(super) fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
     }
 }
 
-/// Adds status text and presence. Users whose presence the caller may not see appear offline.
+/// Adds the status text, the presence and the account's flags. Users whose presence the caller may not see appear offline.
 async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Result<Vec<FullProfile>, Problem> {
     let ids: Vec<UserId> = profiles.iter().map(|profile| profile.id).collect();
     let presence = http.0.node.presence_of(who.user, &ids).await?;
+    let causes = http.0.auth.disabled_causes(&ids).await?;
     let settings = http.0.auth.current_settings(ids).await?;
-    let complete =
-        profiles.into_iter().zip(presence).zip(settings).map(|((profile, seen), Extended { record: settings, extra })| FullProfile {
+    let bots = http.enabled::<Bots>();
+    let mut complete = Vec::with_capacity(profiles.len());
+    for (((profile, seen), Extended { record: settings, extra }), cause) in profiles.into_iter().zip(presence).zip(settings).zip(causes) {
+        let is_bot = bots.is_some_and(|bots| bots.contains(profile.id));
+        complete.push(FullProfile {
             status_until: extra.status_until,
+            disabled: cause.is_some(),
+            bot: is_bot || cause.is_some_and(|cause| cause.deleted_bot),
             user: UserProfile {
                 hide_last_seen: settings.hide_last_seen && profile.id == who.user,
                 profile: Profile { status: seen.status, last_seen: seen.last_seen.filter(|_| !settings.hide_last_seen), ..profile },
                 status_text: settings.status_text,
             },
         });
-    Ok(complete.collect())
+    }
+    Ok(complete)
 }

@@ -63,6 +63,7 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
 
     let bots = Bots::new(registry.clone());
     cx.personal_data.push(Arc::new(bots.clone()));
+    cx.room_data.push(Arc::new(bots.clone()));
 
     let commands = Commands::new(registry, cx.outbound.clone(), data);
     commands.register(Arc::new(Invite(cx.host.clone())));

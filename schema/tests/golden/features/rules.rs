@@ -32,7 +32,7 @@ pub fn records() {
     for (number, issuer) in issuers.into_iter().enumerate() {
         check_msgpack("record", &format!("stored_grant_{number}"), &StoredGrant { grant: Some(grant(issuer)) });
     }
-    check_msgpack("record", "disabled_cause", &DisabledCause { ban_only: Some(true) });
+    check_msgpack("record", "disabled_cause", &DisabledCause { ban_only: Some(true), deleted_bot: false });
     check_msgpack("record", "authorship", &Authorship { author: Some(user) });
 }
 

@@ -37,7 +37,9 @@ pub async fn create(State(http): State<Http>, Service(bots): Service<Bots>, Body
 
 pub async fn delete(State(http): State<Http>, Service(bots): Service<Bots>, Params(bot): Params<UserId>) -> Result<StatusCode, Problem> {
     bots.require(bot).await?;
-    http.0.auth.set_disabled_by_id(bot, true).await?;
+    http.0.auth.disable_deleted_bot(bot).await?;
+    // The bot stays listed until it has left every room, so that a failed request can be repeated.
+    Box::pin(bots.leave_rooms(bot)).await?;
     bots.unregister(bot).await?;
     Ok(StatusCode::NO_CONTENT)
 }

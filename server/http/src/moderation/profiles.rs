@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use features::Host;
+use features::bots::Bots;
 use features::files::Files;
 use features::moderation::{Moderation, Reported, SERVER};
 use schema::authz::Action;
@@ -85,8 +86,10 @@ pub async fn clear(
     }
     clear_in(&http, who, &moderation, scope, user, body.username).await?;
     let profile = http.0.auth.profile(user).await?;
+    let disabled = http.0.auth.is_disabled(user).await?;
+    let bot = http.enabled::<Bots>().is_some_and(|bots| bots.contains(user));
     let user = UserProfile { profile, status_text: String::new(), hide_last_seen: false };
-    Ok(Json(FullProfile { user, status_until: None }))
+    Ok(Json(FullProfile { user, status_until: None, disabled, bot }))
 }
 
 /// `who` must moderate the scope, and be able to sanction the user in it.
