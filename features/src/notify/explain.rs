@@ -27,7 +27,7 @@ impl Notifier {
             None if is_too_old => (Outcome::Skipped, Reason::Expired),
             None => self.infer(&subject, &recipient, is_processed).await?,
         };
-        let Stored { reason: recorded, mut deliveries, .. } = stored;
+        let Stored { reason: recorded, mut deliveries, page, .. } = stored;
         for delivery in &mut deliveries {
             let device = recipient.subscriptions.iter().map(|live| &live.device).find(|device| device.id == delivery.subscription);
             delivery.label = device.map(|device| device.label.clone()).unwrap_or_default();
@@ -36,7 +36,14 @@ impl Notifier {
                 delivery.status = PushStatus::Failed;
             }
         }
-        Ok(NotifyExplanation { outcome, reason, recorded: recorded.is_some(), deliveries })
+        Ok(match page {
+            Some((reason, delivery)) if notifies(reason) => {
+                deliveries.push(delivery);
+                NotifyExplanation { outcome: Outcome::Sent, reason, recorded: true, deliveries }
+            }
+            Some((refusal, _)) if reason == Reason::NoDevice => NotifyExplanation { outcome, reason: refusal, recorded: true, deliveries },
+            _ => NotifyExplanation { outcome, reason, recorded: recorded.is_some(), deliveries },
+        })
     }
 
     /// Nothing watches a held push, so a read or a deletion shows only in the current state.

@@ -2,9 +2,10 @@
 //!
 //! The feed `consumer` finds a message's candidates. `dispatch` applies `decide` to each, and `send` pushes in the background. A
 //! follow-up job is stored only for a push that is slow or failing. Neither the feed nor a job waits for a push service. A push to an
-//! active user is `held` in memory until `release` sends or drops it.
+//! active user is `held` in memory until `release` sends or drops it. An open page asks for the same decision through `alert`.
 
 mod accounts;
+mod alert;
 mod attempted;
 mod attention;
 mod claim;

@@ -12,6 +12,8 @@ use crate::push::{Failure, SEND_TIME_MAX};
 
 /// An active user who leaves within this time without reading the message is notified after all.
 pub const HOLD_MS: u64 = 120_000;
+/// Stands for the user's open pages in a delivery.
+pub const PAGE_SUBSCRIPTION: &str = "page";
 /// After this long, a push without a result is taken to have died with its node.
 const LEASE_MS: u64 = SEND_TIME_MAX.as_millis() as u64 + 2_000;
 const CHECK_MIN_MS: u64 = 2_000;
@@ -25,6 +27,8 @@ pub struct Stored {
     /// The reason at the time of a push that was accepted.
     pub sent_for: Option<Reason>,
     pub deliveries: Vec<PushDelivery>,
+    /// The decision for an open page that asked to show a notification. It does not affect pushes.
+    pub page: Option<(Reason, PushDelivery)>,
 }
 
 #[derive(Default)]
@@ -39,6 +43,7 @@ impl Stored {
     pub fn add(&mut self, row: OutcomeRow) {
         match row.delivery {
             None => self.reason = Some(row.reason),
+            Some(delivery) if delivery.subscription == PAGE_SUBSCRIPTION => self.page = Some((row.reason, delivery)),
             Some(delivery) => {
                 self.sent_for = self.sent_for.or((delivery.status == PushStatus::Sent).then_some(row.reason));
                 self.deliveries.push(delivery);

@@ -185,9 +185,13 @@ impl Notifier {
     async fn read_recipient(&self, situation: Situation) -> Result<Recipient, Error> {
         let mut recipient = Recipient::new(situation, self.profile(situation.user).await?, false, &self.config.api_keys);
         if recipient.situation.has_device {
-            let chosen = self.host.records().fetch::<ChosenStatus>(ChosenStatus::key_of(situation.user)).await?;
-            recipient.situation.is_busy = chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy);
+            recipient.situation.is_busy = self.is_busy(situation.user).await?;
         }
         Ok(recipient)
+    }
+
+    pub(super) async fn is_busy(&self, user: UserId) -> Result<bool, store::Error> {
+        let chosen = self.host.records().fetch::<ChosenStatus>(ChosenStatus::key_of(user)).await?;
+        Ok(chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy))
     }
 }

@@ -9,7 +9,7 @@ use super::{Notifier, quiet_hours};
 use crate::push::{Payload, PayloadKind, accepts_silent_push};
 use crate::{Error, now_ms};
 
-fn is_quiet(preferences: &NotifyPreferences) -> bool {
+pub(super) fn is_quiet(preferences: &NotifyPreferences) -> bool {
     let now = now_ms();
     now < preferences.paused_until || preferences.quiet_hours.as_ref().is_some_and(|hours| quiet_hours::contains(hours, now))
 }

@@ -21,7 +21,7 @@ choices! {
     PushProvider { Web, Fcm, Apns }
     /// Which messages notify. `default` inherits the level.
     NotifyLevel { Default, All, Mentions, Nothing }
-    /// The state of a notification. `sent` means that a push service accepted it.
+    /// The state of a notification. `sent` means that a push service accepted it, or that an open page showed it.
     NotifyOutcome { Sent, Pending, Skipped, Failed }
     /// Why a message notified (`mention` to `all_messages`) or did not (the rest).
     NotifyReason {
@@ -33,6 +33,8 @@ choices! {
     PushStatus { Sending, Retrying, Sent, Failed, Removed }
     /// The type of an inbox entry.
     ActivityKind { Mention, Reply, Reaction }
+    /// What an open page may announce.
+    AlertKind { Message, Call, Reminder }
 }
 
 request_bodies! {
@@ -82,6 +84,20 @@ request_bodies! {
     SetThreadLevel { level: NotifyLevel }
     /// Whether the user is using this device.
     ReportAttention { active: bool }
+    /// Asks whether to announce a new message, a ringing call or a due reminder.
+    RequestAlert {
+        /// `message` by default.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        kind: Option<AlertKind>,
+        /// The message. It is ignored for a call.
+        seq: u64,
+        /// Required for a call.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        caller: Option<UserId>,
+        /// The page will show a notification, not only play a sound. It gets a preview, and a message's outcome is recorded.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        notification: Option<bool>,
+    }
     /// Marks inbox entries as read.
     MarkActivityRead {
         /// The `at` of the newest entry that the user saw.
@@ -191,6 +207,7 @@ response_bodies! {
     ThreadPreference { room: RoomId, root: u64, level: NotifyLevel }
     /// The latest attempt to push to one device.
     PushDelivery {
+        /// `page` for a notification that an open page showed.
         subscription: String,
         provider: PushProvider,
         label: String,
@@ -212,6 +229,17 @@ response_bodies! {
         /// False if no decision is stored, so that the reason follows from the current settings.
         recorded: bool,
         deliveries: Vec<PushDelivery>,
+    }
+    /// Whether an open page announces something, and with which text.
+    Alert {
+        show: bool,
+        /// The root's seq, if the message appears only in its thread.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<u64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        title: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        body: Option<String>,
     }
     /// A mention, reply or reaction.
     ActivityItem {

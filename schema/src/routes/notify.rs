@@ -51,6 +51,11 @@ macro_rules! with_notify_routes {
                 "Find out why a message did or did not notify")
             .query(&[optional("user", "string", "Another user's id. Requires a server administrator.")])
             .response::<NotifyExplanation>().errors(&[Forbidden, NotFound]);
+        post "/v1/notifications/rooms/{room}/alerts" => notify::push::alert,
+            operation("requestAlert", "notifications", Rate::Write, Access::Room(Action::Read), "Ask whether an open page should alert")
+            .request::<RequestAlert>().response::<Alert>().errors(&[NotFound])
+            .description("Decides as for a push to an idle device. A message alerts only in its first two minutes. Ask about each new \
+                inbox entry, and about the messages of rooms and threads whose level is `all`.");
         get "/v1/activity" => notify::activity::list,
             operation("activity", "notifications", Rate::Read, Access::User, "List mentions, replies and reactions")
             .query(&[

@@ -1,12 +1,12 @@
-//! `/v1/push`, and the explanation of a notification.
+//! `/v1/push`, alerts for open pages, and the explanation of a notification.
 
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use schema::authz::Action;
 use schema::rest::{
-    FullCreatePushSubscription, FullPushSubscriptionInfo, FullPushSubscriptions, NotifyCapabilities, NotifyExplanation, PushTestResult,
-    ReportAttention,
+    Alert, FullCreatePushSubscription, FullPushSubscriptionInfo, FullPushSubscriptions, NotifyCapabilities, NotifyExplanation,
+    PushTestResult, ReportAttention, RequestAlert,
 };
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
@@ -60,6 +60,15 @@ pub async fn attention(
 ) -> Result<StatusCode, Problem> {
     notifier.report_attention(who.user, who.login, report.active).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn alert(
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    Params(room): Params<RoomId>,
+    Body(request): Body<RequestAlert>,
+) -> Result<Json<Alert>, Problem> {
+    Ok(Json(notifier.alert(who.user, room, request).await?))
 }
 
 #[derive(Deserialize)]
