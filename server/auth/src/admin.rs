@@ -40,6 +40,9 @@ impl Auth {
                 user.map(|user| User { admin: admin.unwrap_or(user.admin), ..user }).ok_or(Error::NotFound)
             })
             .await?;
+        if admin.is_some() {
+            self.signal_profile(id);
+        }
         if admin == Some(true) {
             // Ends the set-up, if an operator has just promoted the first administrator.
             self.claim(FIRST_USER, id).await?;
