@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hubbub::config::limits::Limits;
-use hubbub::edge::{IoWorkers, Listener, Origins, WorkerMode};
+use hubbub::edge::{IoWorkers, Listener, Origins, TrustedProxies, WorkerMode};
 use tokio::net::TcpListener;
 
 #[tokio::main(flavor = "current_thread")]
@@ -23,6 +23,6 @@ async fn main() -> std::io::Result<()> {
     let workers = Arc::new(IoWorkers::prepare(&limits, 1)?.start_with_mode(WorkerMode::Echo, Arc::new(|_| {}))?);
     let listener = TcpListener::bind(address).await?;
     println!("ws://{}/v1/ws", listener.local_addr()?);
-    Listener::new(workers, axum::Router::new(), Origins::default(), Vec::new(), None).serve(listener).await;
+    Listener::new(workers, axum::Router::new(), Origins::default(), TrustedProxies::default(), None).serve(listener).await;
     Ok(())
 }

@@ -15,9 +15,13 @@ use schema::rest::DirectoryScope;
 use crate::app::active::ActiveUserTracker;
 use crate::auth::Auth;
 use crate::config::Config;
-use crate::edge::{IoWorkers, Secure};
+use crate::edge::{IoWorkers, Secure, TrustedProxies};
 use crate::http::{self, Http, Peer};
 use crate::telemetry::health::{Health, Report};
+
+pub fn trusted_proxies(config: &Config) -> TrustedProxies {
+    TrustedProxies { networks: config.edge.trusted_proxies.clone(), address_header: config.edge.client_address_header.clone() }
+}
 
 pub fn router(
     config: &Config,
@@ -34,7 +38,7 @@ pub fn router(
     let settings = http::Config {
         origins: config.edge.origins.clone(),
         nodes: config.edge.nodes.clone(),
-        trusted_proxies: config.edge.trusted_proxies.clone(),
+        trusted_proxies: trusted_proxies(config),
         web_dir: Some(config.node.web_dir.clone()).filter(|dir| !dir.as_os_str().is_empty()),
         refresh_days: config.auth.refresh_days,
         requests_max: config.limits.http_connections_max,

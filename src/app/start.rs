@@ -102,7 +102,7 @@ pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Resul
     startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
 
     let router = router::router(config, &auth, &node, &active, &workers, services, work).merge(router::probes(&startup.health));
-    let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
+    let listener = Listener::new(workers.clone(), router, origins, router::trusted_proxies(config), certificates);
     listener.set_capacity(budget, move || hellos.is_full());
     if additions.edge.http_fallback {
         listener.set_fallback(Fallback::for_node(&node, &startup.cluster.member.derive_secret("hubbub http fallback")?, &config.limits));

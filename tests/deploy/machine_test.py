@@ -52,6 +52,7 @@ class Fly(unittest.TestCase):
     def test_it_trusts_the_proxy_and_sizes_the_volume(self):
         file = tomllib.loads((ROOT / "deploy/fly.toml").read_text(encoding="utf-8"))
         self.assertIn("HUBBUB_EDGE_TRUSTED_PROXIES", file["env"])
+        self.assertEqual(file["env"]["HUBBUB_EDGE_CLIENT_ADDRESS_HEADER"], "Fly-Client-IP")
         self.assertGreater(int(file["mounts"][0]["initial_size"].removesuffix("gb")), 1)
 
 

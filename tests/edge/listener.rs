@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use hubbub::config::limits::Limits;
-use hubbub::edge::{IoWorkers, Listener, Origins};
+use hubbub::edge::{IoWorkers, Listener, Origins, TrustedProxies};
 use schema::wire::Format;
 
 use crate::support::edge::{TestEdge, user};
@@ -86,7 +86,7 @@ fn bytes_sent_with_the_handshake_are_not_lost() {
 fn a_backlog_is_served_by_several_threads_and_closing_releases_the_port() {
     let limits = Limits { unauthenticated_per_address_max: 1_000, connections_per_address_max: 1_000, ..Limits::default() };
     let workers = IoWorkers::prepare(&limits, 1).unwrap().start(Arc::new(|events| events.clear())).unwrap();
-    let listener = Listener::new(Arc::new(workers), Router::new(), Origins::default(), Vec::new(), None);
+    let listener = Listener::new(Arc::new(workers), Router::new(), Origins::default(), TrustedProxies::default(), None);
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(4).enable_all().build().unwrap();
     let socket = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
     let address = socket.local_addr().unwrap();

@@ -74,12 +74,12 @@ async fn a_cookie_refresh_returns_a_cookie_even_to_a_native_client() {
 
     let again = server.request("POST", "/v1/auth/refresh", &headers, Some(&json!({}))).await;
     assert_eq!(again.code(), "login_revoked");
-    assert!(again.header("set-cookie").unwrap().contains("max-age=0"));
+    assert_eq!(again.header("set-cookie"), None, "the browser must be able to learn of a later removal");
 }
 
 #[tokio::test]
 async fn behind_tls_the_cookie_is_bound_to_the_host() {
-    let server = TestApi::with(|_, http| http.trusted_proxies = vec!["127.0.0.1/32".parse().unwrap()]).await;
+    let server = TestApi::with(|_, http| http.trusted_proxies.networks = vec!["127.0.0.1/32".parse().unwrap()]).await;
     let body = json!({ "name": "ada", "password": PASSWORD, "device": Uuid::now_v7() });
     let headers = [("x-forwarded-proto", "https"), ("x-forwarded-for", "203.0.113.9")];
     let response = server.request("POST", "/v1/auth/signup", &headers, Some(&body)).await;

@@ -12,7 +12,7 @@ use actors::worker_queue::WorkerCommand;
 use actors::{Config, ConnectRequest, Destination, Node, Submission};
 use axum::Router;
 use hubbub::config::limits::Limits;
-use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, WorkerEvent, WorkerMode};
+use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, TrustedProxies, WorkerEvent, WorkerMode};
 use schema::client::{ClientEvent, Hello, RequestHeader, RoomCommand};
 use schema::record::User;
 use schema::wire::Format;
@@ -173,7 +173,7 @@ impl IdleNode {
         );
         let tcp_listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
         let address = tcp_listener.local_addr().unwrap();
-        let listener = Listener::new(workers.clone(), Router::new(), Origins::default(), Vec::new(), None);
+        let listener = Listener::new(workers.clone(), Router::new(), Origins::default(), TrustedProxies::default(), None);
         runtime.spawn(async move { listener.serve(tcp_listener).await });
         Self { address, node, workers, runtime }
     }

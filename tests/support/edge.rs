@@ -8,7 +8,7 @@ use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use axum::Router;
 use axum::routing::get;
 use hubbub::config::limits::Limits;
-use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, ViewerEvent, WorkerEvent, WorkerMode};
+use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, TrustedProxies, ViewerEvent, WorkerEvent, WorkerMode};
 use schema::client::ClientEvent;
 use schema::event::Message;
 use schema::server::{ClientLimits, Ready, RoomState};
@@ -127,7 +127,7 @@ impl TestEdge {
         let address = tcp_listener.local_addr().unwrap();
         let router = Router::new().route("/hi", get(|| async { "hello" }));
         let origins = Origins::new(["https://chat.example.com".to_owned()]).unwrap();
-        let proxies = vec!["127.0.0.9/32".parse().unwrap()];
+        let proxies = TrustedProxies { networks: vec!["127.0.0.9/32".parse().unwrap()], ..TrustedProxies::default() };
         let listener = Listener::new(workers.clone(), router, origins, proxies, certificates);
         let serving = listener.clone();
         runtime.spawn(async move { serving.serve(tcp_listener).await });

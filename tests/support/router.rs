@@ -31,7 +31,7 @@ pub fn http_config() -> Config {
     Config {
         origins: vec!["https://pages.example".into()],
         nodes: Vec::new(),
-        trusted_proxies: Vec::new(),
+        trusted_proxies: hubbub::edge::TrustedProxies::default(),
         web_dir: None,
         refresh_days: 30,
         requests_max: 1000,

@@ -142,8 +142,8 @@ pub struct Auth {
     pub directory: Directory,
     /// Whom a user can contact and look up: `auto`, `all`, or `workspace` for those who share a workspace.
     ///
-    /// It covers direct rooms, groups, invitations, searches, profiles and public keys. With `auto`, users whom `auth.directory` hides from
-    /// each other cannot add each other to rooms either. API keys and administrators can add any user.
+    /// It covers direct rooms, groups, invitations, searches, profiles and public keys. With `auto`, a user cannot add an application's
+    /// or a tenant's user whom `auth.directory` hides from them. API keys and administrators can add any user.
     #[schemars(with = "String")]
     pub contacts: Contacts,
     /// The `iss` claim of access tokens. Changing it invalidates existing ones.
@@ -192,6 +192,8 @@ pub struct Edge {
     #[serde(with = "networks")]
     #[schemars(with = "Vec<String>")]
     pub trusted_proxies: Vec<IpNet>,
+    /// The header in which trusted proxies report the client's address, such as `Fly-Client-IP`. Empty: `X-Forwarded-For`.
+    pub client_address_header: String,
     /// I/O worker threads for client connections. 0: one per core.
     pub io_workers: usize,
 }

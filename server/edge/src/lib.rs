@@ -48,7 +48,7 @@ pub use addresses::Addresses;
 pub use budget::ConnectionBudget;
 pub use certificates::{Certificates, Error as CertificateError};
 pub use origin::Origins;
-pub use peer::Peer;
+pub use peer::{Peer, TrustedProxies};
 pub use users::Users;
 pub use workers::{IoWorkers, Prepared, WorkerMode};
 

@@ -13,20 +13,34 @@ pub struct Peer {
     pub tls: bool,
 }
 
+/// The proxies that may report a client's address and scheme.
+#[derive(Clone, Debug, Default)]
+pub struct TrustedProxies {
+    pub networks: Vec<IpNet>,
+    /// The header in which they report the address. Empty for `X-Forwarded-For`.
+    pub address_header: String,
+}
+
+impl TrustedProxies {
+    pub fn contains(&self, address: IpAddr) -> bool {
+        self.networks.iter().any(|network| network.contains(&address.to_canonical()))
+    }
+}
+
 impl Peer {
     /// Returns the client behind the trusted proxies.
-    pub fn resolve_proxies(self, headers: &HeaderMap, proxies: &[IpNet]) -> Self {
-        let is_proxy = |address: IpAddr| proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()));
-        if !is_proxy(self.address) {
+    pub fn resolve_proxies(self, headers: &HeaderMap, proxies: &TrustedProxies) -> Self {
+        if !proxies.contains(self.address) {
             return Self { address: self.address.to_canonical(), ..self };
         }
-        let lines = headers.get_all("x-forwarded-for").into_iter().filter_map(|value| value.to_str().ok());
+        let header = if proxies.address_header.is_empty() { "x-forwarded-for" } else { proxies.address_header.as_str() };
+        let lines = headers.get_all(header).into_iter().filter_map(|value| value.to_str().ok());
         let hops: Vec<&str> = lines.flat_map(|line| line.split(',')).map(str::trim).collect();
         let mut address = self.address;
         for hop in hops.into_iter().rev() {
             let Some(hop) = parse_hop(hop) else { break };
             address = hop.to_canonical();
-            if !is_proxy(address) {
+            if !proxies.contains(address) {
                 break;
             }
         }
@@ -52,7 +66,22 @@ mod tests {
         }
         headers.insert("x-forwarded-proto", proto.parse().unwrap());
         let direct = Peer { address: direct.parse().unwrap(), tls: false };
-        direct.resolve_proxies(&headers, &["10.0.0.0/30".parse().unwrap()])
+        direct.resolve_proxies(&headers, &TrustedProxies { networks: vec!["10.0.0.0/30".parse().unwrap()], ..TrustedProxies::default() })
+    }
+
+    #[test]
+    fn only_the_configured_header_names_the_client() {
+        let mut headers = HeaderMap::new();
+        headers.insert("x-forwarded-for", "203.0.113.9, 198.51.100.1".parse().unwrap());
+        headers.insert("fly-client-ip", "203.0.113.9".parse().unwrap());
+        let client = |direct: &str, header: &str| {
+            let proxies = TrustedProxies { networks: vec!["10.0.0.0/30".parse().unwrap()], address_header: header.to_owned() };
+            Peer { address: direct.parse().unwrap(), tls: false }.resolve_proxies(&headers, &proxies).address.to_string()
+        };
+        assert_eq!(client("10.0.0.1", "Fly-Client-IP"), "203.0.113.9");
+        assert_eq!(client("10.0.0.1", ""), "198.51.100.1");
+        assert_eq!(client("10.0.0.1", "X-Real-IP"), "10.0.0.1");
+        assert_eq!(client("192.0.2.4", "Fly-Client-IP"), "192.0.2.4");
     }
 
     #[test]

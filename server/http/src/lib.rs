@@ -73,7 +73,7 @@ use hubbub_auth::{Auth, Identity};
 use hubbub_edge::Origins;
 use hubbub_telemetry::traces::root;
 use hubbub_telemetry::traces::traceparent::response;
-use ipnet::IpNet;
+use hubbub_edge::TrustedProxies;
 use metrics::{Gauge, gauge};
 use schema::authz::Action;
 use schema::client::RoomCommand;
@@ -99,7 +99,7 @@ pub struct Config {
     pub origins: Vec<String>,
     /// The origins of the other nodes. The web client may connect to them, and their pages may use this API.
     pub nodes: Vec<String>,
-    pub trusted_proxies: Vec<IpNet>,
+    pub trusted_proxies: TrustedProxies,
     /// The built web client.
     pub web_dir: Option<PathBuf>,
     /// The lifetime of the refresh cookie.

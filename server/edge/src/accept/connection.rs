@@ -80,7 +80,7 @@ impl Listener {
 
     /// Idle connections are kept only while they take no place that another client could need.
     fn idle_timeout(&self, address: IpAddr) -> Duration {
-        if self.is_proxy(address) {
+        if self.proxies.contains(address) {
             return PROXY_IDLE_TIMEOUT;
         }
         if self.is_crowded() || self.workers.addresses().is_half_used(address, SocketKind::Http) { Duration::ZERO } else { IDLE_TIMEOUT }
@@ -91,7 +91,7 @@ impl Listener {
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
         let limits = self.workers.limits();
-        let is_proxy = self.is_proxy(peer.ip());
+        let is_proxy = self.proxies.contains(peer.ip());
         let (stream, timer) = keep_alive::watch(stream, self.idle_timeout(peer.ip()), is_proxy);
         let mut builder = http1::Builder::new();
         builder

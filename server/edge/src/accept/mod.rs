@@ -10,7 +10,7 @@ mod http_connection;
 mod streams;
 mod turns;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -19,7 +19,6 @@ use std::time::Duration;
 
 use axum::Router;
 use hyper_util::service::TowerToHyperService;
-use ipnet::IpNet;
 use metrics::Counter;
 use store::locks::NodeMutex;
 use tokio::net::{TcpListener, TcpStream};
@@ -34,6 +33,7 @@ use super::certificates::Certificates;
 use super::fallback::Fallback;
 use super::metrics::ListenerMetrics;
 use super::origin::Origins;
+use super::peer::TrustedProxies;
 use super::rate::Rate;
 use super::refuse::reject_unread;
 use super::workers::IoWorkers;
@@ -51,7 +51,7 @@ pub struct Listener {
     router: TowerToHyperService<Router>,
     origins: Origins,
     /// Trusted proxies. Their clients are counted instead of their own connections.
-    proxies: Vec<IpNet>,
+    proxies: TrustedProxies,
     certificates: Option<Arc<Certificates>>,
     accepts: NodeMutex<Rate>,
     tls_accepts: NodeMutex<Rate>,
@@ -79,7 +79,7 @@ impl Listener {
         workers: Arc<IoWorkers>,
         router: Router,
         origins: Origins,
-        proxies: Vec<IpNet>,
+        proxies: TrustedProxies,
         certificates: Option<Arc<Certificates>>,
     ) -> Arc<Self> {
         let limits = workers.limits();
@@ -232,9 +232,6 @@ impl Listener {
         }
     }
 
-    fn is_proxy(&self, address: IpAddr) -> bool {
-        self.proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()))
-    }
 
     fn admit(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
         self.metrics.accepted.increment(1);
@@ -265,7 +262,7 @@ impl Listener {
             return Err(&self.metrics.refused_full);
         }
         let permit = permit.map_err(|_| &self.metrics.refused_http)?;
-        if self.is_proxy(peer.ip()) {
+        if self.proxies.contains(peer.ip()) {
             return Ok((permit, None));
         }
         let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
