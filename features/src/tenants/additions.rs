@@ -82,13 +82,14 @@ impl Tenants {
             return Ok(strangers);
         }
         let is_confined = self.is_confined(sender).await?;
-        let users = if is_confined {
-            users
-        } else if self.policy.contacts == Contacts::Auto && !self.unlisted(&[sender]).await?.is_empty() {
-            self.unlisted(&users).await?
-        } else {
-            return Ok(strangers);
+        let users = match self.policy.contacts {
+            _ if is_confined => users,
+            Contacts::Auto => self.unlisted(&users).await?,
+            Contacts::All | Contacts::Workspace => Vec::new(),
         };
+        if users.is_empty() {
+            return Ok(strangers);
+        }
         for user in self.outside(&self.workspaces_of(sender).await?, users).await? {
             if !self.serves(sender, user).await? && !self.serves(user, sender).await? {
                 strangers.push(user);

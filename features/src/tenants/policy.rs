@@ -15,7 +15,7 @@ use crate::Error;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Contacts {
-    /// Like `All`, but two unlisted accounts must share a room or workspace already. Otherwise a new room would reveal the profile.
+    /// Like `All`, but an unlisted account must share a room or workspace with the user already. Otherwise a new room would reveal its profile.
     #[default]
     Auto,
     All,

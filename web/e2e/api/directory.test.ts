@@ -45,11 +45,8 @@ test("an application's user is visible only in shared rooms and workspaces, and 
   for (const by of [ada, stranger]) expect(await routesTo(by, grace, 'hopper')).toEqual(NOWHERE);
   const open = async (by: Actor, kind: string) =>
     outcome(await send(by, 'POST /rooms', { kind, ...(kind === 'group' && { room: uuidv7() }), members: [grace.id] }));
-  expect([await open(ada, 'direct'), await open(ada, 'group'), await open(agent, 'direct')]).toEqual([
-    'not_a_contact',
-    'not_a_contact',
-    'ok',
-  ]);
+  for (const by of [ada, stranger]) expect([await open(by, 'direct'), await open(by, 'group')]).toEqual(['not_a_contact', 'not_a_contact']);
+  for (const by of [agent, doctor, admin]) expect(await open(by, 'direct')).toBe('ok');
   expect(await ada.status(`PUT /me/blocks/${grace.id}`)).toBe(200);
 });
 
