@@ -81,6 +81,22 @@ async fn an_api_key_or_an_administrator_from_a_command_ends_the_link() {
 }
 
 #[tokio::test]
+async fn erasing_the_first_administrator_reopens_neither_set_up_nor_sign_up() {
+    let node = TestAuth::new().await;
+    let auth = node.restarted_with(SignUpPolicy::Auto).await;
+    let code = new_code(&auth).await;
+    let request = SignUp { invite: Some(code.clone()), ..sign_up_request("ada") };
+    let ada = auth.sign_up(request, origin()).await.unwrap().identity.user;
+    auth.anonymize(ada).await.unwrap();
+    // The code is still valid, but a claim without a user would have lapsed.
+    node.advance_ms(SETUP_CODE_MS / 2);
+    assert_eq!(auth.setup_code().await, Ok(None));
+    assert_eq!(sign_up(&auth, "bob", Some(&code)).await, REFUSED);
+    assert_eq!(sign_up(&auth, "bob", None).await, REFUSED);
+    assert!(!add_user(&auth, "cy").await);
+}
+
+#[tokio::test]
 async fn a_configured_restriction_outlasts_its_key_but_not_another_value() {
     let node = TestAuth::new().await;
     let mode_with = async |policy| {

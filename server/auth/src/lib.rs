@@ -217,6 +217,7 @@ impl Auth {
         dependencies: Dependencies,
     ) -> Result<Self, Error> {
         dependencies.linking.warn_of_unknown_issuers();
+        setup::store_initial_settings(&*records, wall_ms()).await?;
         Self::load(records, ephemeral, config, Arc::new(wall_ms), Some(dependencies)).await
     }
 

@@ -7,7 +7,8 @@ use aws_lc_rs::{constant_time, hmac};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use schema::record::{SigningKey, Username};
-use store::RecordsExt;
+use schema::rest::ServerSettings;
+use store::{Expect, Records, RecordsExt};
 
 use super::claims::FIRST_USER;
 use super::{Auth, Error, keys, secret};
@@ -37,6 +38,16 @@ fn expiry_of(code: &str) -> Option<u64> {
     bytes.first_chunk().copied().map(u64::from_be_bytes)
 }
 
+/// Gives a new installation the settings that an existing one cannot get without its administrator's consent. It must precede the
+/// creation of the first signing key, whose absence is what marks an installation as new.
+pub(super) async fn store_initial_settings(records: &dyn Records, now: u64) -> Result<(), Error> {
+    if keys::load(records, now).await?.is_empty() {
+        let settings = ServerSettings { require_recent_sign_in: true, ..ServerSettings::default() };
+        records.store(&settings, Expect::Absent).await?;
+    }
+    Ok(())
+}
+
 impl Auth {
     /// Whether the installation awaits its first administrator. One with an API key or an issuer does not: it may never get one, and
     /// its log must not offer that role for ever.
@@ -50,6 +61,7 @@ impl Auth {
             return Ok(false);
         }
         match self.records().fetch::<Username>(Username::key_of(FIRST_USER)).await? {
+            // Only an interrupted set-up leaves a claim without a user. An erased account keeps an anonymous row.
             Some((claim, _)) => Ok(self.user(claim.user).await?.is_none()),
             None => Ok(true),
         }

@@ -132,7 +132,7 @@ test('first-run settings are retried, and stay due until the server has them', a
   expect([api.updateServerSettings.mock.calls.length, isFirstRun('ann')]).toEqual([4, true]);
   api.updateServerSettings.mockResolvedValue({});
   await finishFirstRun(api, 'ann');
-  expect(api.updateServerSettings).toHaveBeenLastCalledWith({ message_requests: true, require_recent_sign_in: true });
+  expect(api.updateServerSettings).toHaveBeenLastCalledWith({ message_requests: true });
   expect(isFirstRun('ann')).toBe(false);
 });
 

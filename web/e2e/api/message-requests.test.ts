@@ -33,7 +33,7 @@ const requestsOf = async (user: Actor) =>
 const pending = async (user: Actor) => (await requestsOf(user)).filter(({ declined }) => !declined).map(({ room }) => room);
 
 test('requests are off by default, and only an administrator changes that', async () => {
-  expect(await admin.ask('GET /admin/settings')).toMatchObject({ message_requests: false, require_recent_sign_in: false });
+  expect(await admin.ask('GET /admin/settings')).toMatchObject({ message_requests: false, require_recent_sign_in: true });
   const me = await newUser();
   await stranger.direct(me);
   expect(await requestsOf(me)).toEqual([]);

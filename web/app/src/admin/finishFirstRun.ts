@@ -1,15 +1,15 @@
-// Turns on the settings that a new server should have. The server leaves them off, so that scripted installations keep working.
+// Turns on message requests for a new server. The server leaves them off, because an application's client may not show them.
 
 import { RequestError, type ManagementApi, type UserId } from '@hubbub/sdk';
 import { clearFirstRun, isFirstRun } from '../model/firstRun';
 
 const RETRY_AFTER_MS = [500, 1_500, 4_000];
 
-/** Does nothing unless `user` signed up through setup in this browser. Rejects, and keeps the mark, if the settings are still off. */
+/** Does nothing unless `user` signed up through setup in this browser. Rejects, and keeps the mark, if they are still off. */
 export async function finishFirstRun(api: Pick<ManagementApi, 'updateServerSettings'>, user: UserId): Promise<void> {
   for (let attempt = 0; isFirstRun(user); attempt++) {
     try {
-      await api.updateServerSettings({ message_requests: true, require_recent_sign_in: true });
+      await api.updateServerSettings({ message_requests: true });
       clearFirstRun();
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
