@@ -220,7 +220,13 @@ response_bodies! {
         /// Whether this device made the request.
         current: bool,
     }
-    Devices { devices: Vec<Device> }
+    Devices {
+        devices: Vec<Device>,
+        /// Devices whose sign-in has expired or was ended for them, as by a password change. They may still hold encryption keys or an
+        /// open connection, so they can be signed out like the others.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        inactive: Vec<Device>,
+    }
     /// An invitation, without its code.
     InviteEntry {
         id: InviteId,

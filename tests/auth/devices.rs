@@ -93,3 +93,15 @@ async fn a_new_key_takes_over_and_renews_the_login_unless_its_rights_differ() {
         assert_ne!(issue(&node, other, ada, &phone).await, first);
     }
 }
+
+#[tokio::test]
+async fn a_device_that_signs_in_again_is_no_longer_listed_as_inactive() {
+    let node = TestAuth::new().await;
+    let ada = node.auth.ensure_imported_user("ada").await.unwrap();
+    let phone = origin();
+    let old = node.auth.start_login(ada, phone.clone()).await.unwrap().identity;
+    node.auth.log_out_all(ada, None).await.unwrap();
+    assert_eq!(node.auth.devices(old).await.unwrap().inactive.len(), 1);
+    let current = node.auth.start_login(ada, phone).await.unwrap().identity;
+    assert!(node.auth.devices(current).await.unwrap().inactive.is_empty());
+}

@@ -235,6 +235,18 @@ async fn only_a_removed_device_is_told_to_delete_its_keys() {
     node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
     assert_eq!((is_removed(&phone.refresh).await, is_removed(&tablet.refresh).await), (true, false));
 
+    // A sign-in deletes the ended logins that are no longer needed.
+    let desktop = node.log_in("ada", "another password").await.unwrap();
+    let inactive = async || node.auth.devices(laptop.identity).await.unwrap().inactive;
+    assert_eq!(inactive().await.iter().map(|device| device.login).collect::<Vec<_>>(), [tablet.identity.login]);
+    node.auth.revoke_as(laptop.identity, tablet.identity.login).await.unwrap();
+    assert!(is_removed(&tablet.refresh).await && inactive().await.is_empty());
+
+    node.auth.log_out_all(laptop.identity.user, Some(laptop.identity.login)).await.unwrap();
+    assert!(!is_removed(&desktop.refresh).await);
+    node.auth.revoke_others(laptop.identity).await.unwrap();
+    assert!(is_removed(&desktop.refresh).await);
+
     node.advance_ms(61 * 24 * 3600 * 1000);
     node.log_in("ada", "another password").await.unwrap();
     assert_eq!(node.refresh(&phone.refresh).await.err(), Some(ErrorCode::Unauthenticated), "the row is deleted in the end");

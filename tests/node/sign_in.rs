@@ -3,10 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use hubbub::auth::{self, SignedIn};
+use features::Host;
+use hubbub::auth::{self, Identity, SignedIn};
 use loadtest::client::{Api, Received, Socket};
 use schema::CloseCode;
+use schema::record::Login;
 use serde_json::{Value, json};
+use store::{Expect, RecordsExt};
 
 use super::missed_notices::{DEADLINE, auth_in_the_past, is_undisturbed};
 use crate::support::auth::{PASSWORD, access_of, now_ms, origin};
@@ -101,6 +104,24 @@ async fn a_device_signed_out_over_rest_loses_its_socket() {
     let socket = server.connect(&phone).await;
     sign_out(&server, &laptop, &phone).await;
     assert_eq!(close_code(socket).await, CloseCode::Revoked.number());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_socket_of_an_expired_login_can_be_signed_out_and_ends_with_its_row() {
+    let server = TestServer::new().await;
+    let (phone, tablet) = (server.sign_up("ada").await, server.log_in("ada").await);
+    let (on_phone, on_tablet) = (server.connect(&phone).await, server.connect(&tablet).await);
+    let host = Host::new(server.node.node.clone());
+    for Identity { user, login, .. } in [phone.identity, tablet.identity] {
+        let (login, _) = host.records().fetch::<Login>(Login::key_of(user, login)).await.unwrap().unwrap();
+        host.records().store(&Login { expires_at: now_ms() - Login::KEPT_MS - 1_000, ..login }, Expect::Any).await.unwrap();
+    }
+    assert_eq!(server.node.auth.devices(phone.identity).await.unwrap().inactive.len(), 2);
+    server.node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
+    assert_eq!(close_code(on_phone).await, CloseCode::Revoked.number());
+    // A sign-in deletes the rows of long expired logins.
+    server.log_in("ada").await;
+    assert_eq!(close_code(on_tablet).await, CloseCode::Revoked.number());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

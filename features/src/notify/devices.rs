@@ -25,7 +25,7 @@ const DEVICES_MAX: usize = 50;
 const ADDRESS_BYTES_MAX: usize = 4_096;
 
 pub fn is_live(device: &PushDevice, logins: &[Login], now: u64) -> bool {
-    let is_signed_in = logins.iter().any(|login| login.id == device.login && !login.revoked && now <= login.expires_at);
+    let is_signed_in = logins.iter().any(|login| login.id == device.login && login.is_active(now));
     is_signed_in && device.expires_at.is_none_or(|expiry| now < expiry)
 }
 

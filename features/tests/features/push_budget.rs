@@ -99,6 +99,7 @@ impl World {
             revoked,
             previous: None,
             from_provider: None,
+            keeps_keys: false,
         };
         self.node().runtime.block_on(self.node().host.records().store(&login, Expect::Any)).unwrap();
         login.id

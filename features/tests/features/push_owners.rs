@@ -37,6 +37,7 @@ fn login_of(user: UserId) -> Login {
         revoked: false,
         previous: None,
         from_provider: None,
+        keeps_keys: false,
     }
 }
 

@@ -88,7 +88,7 @@ pub struct Login {
     pub address: String,
     pub created_at: u64,
     pub last_used: u64,
-    /// A revocation sets it to 0, unless the user has removed the device.
+    /// A revocation sets it to 0, unless the device was removed or `keeps_keys`.
     pub expires_at: u64,
     /// SHA-256 of the valid refresh token.
     #[serde(with = "hash_bytes")]
@@ -104,6 +104,10 @@ pub struct Login {
     /// token, and in a row from before feature level 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from_provider: Option<bool>,
+    /// The login was revoked without its device's consent, as by a password change. The device keeps its encryption keys until the user
+    /// removes it. Written from feature level 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_keys: bool,
 }
 
 /// The inputs from which the current refresh token was derived.
@@ -126,7 +130,11 @@ impl Login {
 
     /// Whether the user has removed the device from another one.
     pub fn is_removed(&self) -> bool {
-        self.revoked && self.expires_at > 0
+        self.revoked && self.expires_at > 0 && !self.keeps_keys
+    }
+
+    pub fn is_active(&self, now: u64) -> bool {
+        !self.revoked && now <= self.expires_at
     }
 
     pub fn partition(user: UserId) -> Key {

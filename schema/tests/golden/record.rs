@@ -133,6 +133,7 @@ fn users() {
             revoked: true,
             previous: None,
             from_provider: None,
+            keeps_keys: false,
         },
     );
     let previous = Some(PreviousToken { token_hash: [0xcd; 32], salt: [0xef; 32], at: AT });
@@ -150,6 +151,7 @@ fn users() {
         revoked: false,
         previous,
         from_provider: None,
+        keeps_keys: false,
     };
     check("login_rotated", &rotated);
     check("login_from_provider", &Login { from_provider: Some(true), ..rotated });

@@ -65,7 +65,7 @@ fn user_response_bodies_match_the_golden_files() {
     check("invites", &Invites { invites: vec![invite.clone()] });
     check("made_invite", &MadeInvite { code: "hi_code".into(), invite: invite.clone() });
     check("invite_entry", &invite);
-    check("devices", &Devices { devices: vec![device.clone()] });
+    check("devices", &Devices { devices: vec![device.clone()], inactive: Vec::new() });
     check("device", &device);
     check(
         "problem",

@@ -72,7 +72,6 @@ impl Auth {
     pub async fn lease_for_jwt(&self, user: UserId, login: LoginId, expires_at_s: u64) -> Result<Lease, Error> {
         let now = self.now();
         let (login, grant) = self.read_login(user, login).await?;
-        // The row of a lapsed login is deleted later, after which nothing could revoke it.
         if !is_from_exchange(&login, &grant) || now > login.expires_at {
             return Err(Error::Forbidden("a JWT cannot extend this connection's login; reconnect with a new access token"));
         }

@@ -53,7 +53,7 @@ impl PersonalData for DeviceData {
             let listed = self.0.devices(Identity { user, login: LoginId::default(), device: DeviceId::default() }).await?;
             // Without the login ids, which are confidential.
             let describe = |device: schema::rest::Device| json!({ "label": device.label, "address": device.address, "created_at": device.created_at, "last_used": device.last_used });
-            Ok(listed.devices.into_iter().map(describe).collect::<Value>())
+            Ok(listed.devices.into_iter().chain(listed.inactive).map(describe).collect::<Value>())
         })
     }
 

@@ -25,6 +25,8 @@ const KEPT_MAX: usize = 100;
 #[derive(Clone, Copy, PartialEq)]
 enum Ending {
     SignedOut,
+    /// The device was not asked and keeps its encryption keys, so the user can still remove it.
+    Forced,
     /// The user has removed the device, which must delete its encryption keys.
     Removed,
 }
@@ -37,6 +39,13 @@ pub(super) fn logins_of(user: UserId) -> Range {
 fn is_same_device(one: &Login, other: &Login) -> bool {
     one.device == other.device
         && (one.device != DeviceId::default() || [one, other].iter().all(|login| login.token_hash == NO_REFRESH_TOKEN))
+}
+
+/// Whether the device list shows a login that is not active. A device appears once, under a login whose removal reaches it.
+fn is_listed_as_inactive(login: &Login, all: &[(Login, u64)], now: u64) -> bool {
+    let is_removable = !login.revoked || (login.keeps_keys && now <= login.expires_at);
+    let supersedes = |other: &Login| other.is_active(now) || (login.revoked && other.created_at > login.created_at);
+    is_removable && !login.is_active(now) && !all.iter().any(|(other, _)| is_same_device(login, other) && supersedes(other))
 }
 
 impl Auth {
@@ -78,6 +87,7 @@ impl Auth {
             revoked: false,
             previous: None,
             from_provider: None,
+            keeps_keys: false,
         }
     }
 
@@ -169,7 +179,7 @@ impl Auth {
     async fn revoke_for_reuse<T>(&self, login: &Login) -> Result<T, Error> {
         tracing::warn!(user = %login.user, login = %login.id, "refresh token reuse detected; device signed out");
         metrics().refresh_reuse.increment(1);
-        self.end_login(login.user, login.id).await?;
+        self.end_login_as(login.user, login.id, Ending::Forced).await?;
         Err(Error::LoginRevoked)
     }
 
@@ -222,7 +232,7 @@ impl Auth {
 
     /// Signs out every device of the user, apart from `except`.
     pub async fn log_out_all(&self, user: UserId, except: Option<LoginId>) -> Result<(), Error> {
-        self.end_all(user, except, Ending::SignedOut).await
+        self.end_all(user, except, Ending::Forced).await
     }
 
     /// Like `revoke_as`, for all of the caller's other devices.
@@ -232,7 +242,7 @@ impl Auth {
 
     async fn end_all(&self, user: UserId, except: Option<LoginId>, ending: Ending) -> Result<(), Error> {
         for (login, _) in self.logins(user).await? {
-            if Some(login.id) != except && !login.revoked {
+            if Some(login.id) != except && (!login.revoked || (login.keeps_keys && ending == Ending::Removed)) {
                 self.end_login_as(user, login.id, ending).await?;
             }
         }
@@ -243,18 +253,19 @@ impl Auth {
     pub async fn devices(&self, identity: Identity) -> Result<rest::Devices, Error> {
         let now = self.now();
         let mut logins = self.logins(identity.user).await?;
-        logins.retain(|(login, _)| !login.revoked && now <= login.expires_at);
         logins.sort_by_key(|(login, _)| std::cmp::Reverse(login.last_used));
-        let device = |(login, _): (Login, u64)| rest::Device {
+        let device = |(login, _): &(Login, u64)| rest::Device {
             login: login.id,
             device: login.device,
-            label: login.label,
-            address: login.address,
+            label: login.label.clone(),
+            address: login.address.clone(),
             created_at: login.created_at,
             last_used: login.last_used,
             current: login.id == identity.login,
         };
-        Ok(rest::Devices { devices: logins.into_iter().map(device).collect() })
+        let devices = logins.iter().filter(|(login, _)| login.is_active(now)).map(device).collect();
+        let inactive = logins.iter().filter(|(login, _)| is_listed_as_inactive(login, &logins, now)).map(device).collect();
+        Ok(rest::Devices { devices, inactive })
     }
 
     /// Revokes a login and returns whether it existed. After this returns, its tokens are rejected and its sockets have been notified.
@@ -268,11 +279,14 @@ impl Auth {
             let revoke = |login: Option<Login>| async move {
                 let Some(login) = login else { return Ok((None, false)) };
                 if login.revoked {
-                    return Ok((None, true));
+                    let is_removal = login.keeps_keys && ending == Ending::Removed;
+                    return Ok((is_removal.then_some(Login { keeps_keys: false, ..login }), true));
                 }
                 self.store_revocation(Revocation { login: id, user, until }).await?;
-                let expires_at = if ending == Ending::Removed { login.expires_at } else { 0 };
-                Ok::<_, Error>((Some(Login { revoked: true, expires_at, ..login }), true))
+                // Only a refresh can tell a device that it was removed.
+                let keeps_keys = ending == Ending::Forced && login.token_hash != NO_REFRESH_TOKEN && self.supports_leases();
+                let expires_at = if keeps_keys || ending == Ending::Removed { login.expires_at } else { 0 };
+                Ok::<_, Error>((Some(Login { revoked: true, expires_at, keeps_keys, ..login }), true))
             };
             if !features::platform::rows::transact(self.records(), Login::key_of(user, id), revoke).await? {
                 return Ok(false);
@@ -297,11 +311,14 @@ impl Auth {
             return Err(Error::Limited { retry_after_ms });
         }
         let now = self.expiry_time();
-        let (active, mut ended): (Vec<_>, Vec<_>) =
-            self.logins(user).await?.into_iter().partition(|(login, _)| !login.revoked && now <= login.expires_at);
+        let (active, mut ended): (Vec<_>, Vec<_>) = self.logins(user).await?.into_iter().partition(|(login, _)| login.is_active(now));
         ended.sort_by_key(|(login, _)| std::cmp::Reverse(login.expires_at));
         let kept = ended.iter().take(KEPT_MAX).take_while(|(login, _)| now <= login.expires_at.saturating_add(Login::KEPT_MS)).count();
         for (login, _) in &ended[kept..] {
+            // A connection outlasts the expiry of its login, and nothing could close it once the row is gone.
+            if !login.revoked {
+                self.end_login(user, login.id).await?;
+            }
             self.records().delete(Login::key_of(user, login.id)).await?;
         }
         if active.len() >= self.0.config.logins_max

@@ -87,9 +87,10 @@ pub async fn refresh(State(http): State<Http>, client: ClientInfo, Body(body): B
     match http.0.auth.refresh(token, client.peer.address, body.device).await {
         Ok(signed_in) => Ok(tokens(&http, &client, signed_in, by_cookie)),
         Err(error) => {
-            let is_signed_out = matches!(error.code(), ErrorCode::Unauthenticated | ErrorCode::LoginRevoked);
+            // A revoked login keeps its cookie, by which the browser can learn that the user has removed it since.
+            let is_invalid = error.code() == ErrorCode::Unauthenticated;
             let mut response = Problem::from(error).into_response();
-            if is_signed_out && by_cookie {
+            if is_invalid && by_cookie {
                 response.headers_mut().extend(cookie::clear(client.peer).map(|cookie| (header::SET_COOKIE, cookie)));
             }
             Ok(response)

@@ -140,7 +140,7 @@ impl SignedInApi {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let (router, access) = runtime.block_on(async {
             let mut config = Config { requests_max: 10, ..http_config() };
- config.trusted_proxies.networks.push(IpAddr::V4(Ipv4Addr::LOCALHOST).into());
+            config.trusted_proxies.networks.push(IpAddr::V4(Ipv4Addr::LOCALHOST).into());
             let open = hubbub::auth::Config { signup: hubbub::auth::SignUpPolicy::Open, ..Default::default() };
             let TestRouter { auth, router, .. } = TestRouter::start(open, config, DirectoryScope::All).await;
             (router, auth.sign_up(sign_up_request("ada"), origin()).await.expect("the user signs up").access)

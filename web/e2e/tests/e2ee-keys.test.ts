@@ -102,6 +102,16 @@ test('a password change on another device keeps the keys', async () => {
   await say('second');
 });
 
+test('a device that a password change has signed out can still be removed', async () => {
+  await api.ask('PUT', '/v1/auth/password', ann, { old: ann.password, new: `${ann.password} again` });
+  await field(tab, 'Password').waitFor();
+  expect(await keyStore()).toContain(ann.id);
+  const { inactive = [] } = await api.ask<Devices>('GET', '/v1/devices', ann);
+  await api.ask('DELETE', `/v1/devices/${inactive[0]!.login}`, ann);
+  await returnToSignIn();
+  await eventually(keyStore).toBeNull();
+});
+
 test('another user’s sign-in deletes the keys', async () => {
   await tab.context.clearCookies();
   await returnToSignIn();

@@ -41,6 +41,8 @@ export const reads = (ask: Ask) => ({
   users: (q: string, limit = 20) => ask<{ users: Profile[] }>('/v1/users', { query: { q, limit } }).then((found) => found.users),
   profiles: (ids: UserId[]) => ask<{ users: Profile[] }>('/v1/users', { query: { ids: ids.join(',') } }).then((found) => found.users),
   devices: () => ask<{ devices: Device[] }>('/v1/devices').then((found) => found.devices),
+  /** Devices whose sign-in has expired or was ended by a password change. `revoke` tells them to delete their encryption keys. */
+  inactiveDevices: () => ask<{ inactive?: Device[] }>('/v1/devices').then((found) => found.inactive ?? []),
   revoke: (login: string) => ask<void>(`/v1/devices/${login}`, { method: 'DELETE' }),
   revokeOthers: () => ask<void>('/v1/devices', { method: 'DELETE' }),
   room: (room: RoomId) => ask<RoomState>(`/v1/rooms/${room}`),

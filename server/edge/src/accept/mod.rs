@@ -232,7 +232,6 @@ impl Listener {
         }
     }
 
-
     fn admit(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
         self.metrics.accepted.increment(1);
         let this = self.clone();

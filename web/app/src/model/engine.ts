@@ -90,7 +90,10 @@ export class Engine {
     const isSigningOut = this.client.auth.pendingSignOut.exists;
     const found = await kept;
     if (isSigningOut) return this.signedOut();
-    if (!found) return setApp({ phase: 'out' });
+    if (!found) {
+      this.checkRemoval();
+      return setApp({ phase: 'out' });
+    }
     const { session, rooms, people } = found;
     this.people.take(people, false);
     this.client.rooms.restore(session.installation, session.user, rooms);
@@ -233,9 +236,13 @@ export class Engine {
 
   private async stopped(why: 'revoked' | 'refused'): Promise<void> {
     if (why !== 'revoked') return setApp({ why: 'outdated' });
-    // A closed socket does not say why the login ended. A refresh does, and calls `onDeviceRemoved`.
-    if (localStorage.getItem(KEY_STORE_ITEM)) this.client.auth.refresh().catch(() => undefined);
+    this.checkRemoval();
     await this.forget('revoked');
+  }
+
+  /** Only a refresh says whether the user has removed this device, in which case it calls `onDeviceRemoved`. */
+  private checkRemoval(): void {
+    if (localStorage.getItem(KEY_STORE_ITEM)) this.client.auth.refresh().catch(() => undefined);
   }
 
   /** A removed device keeps neither keys nor the plaintext that was meant for encrypted rooms. */

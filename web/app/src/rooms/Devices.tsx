@@ -12,9 +12,16 @@ import { sentence } from '../words/errors';
 
 export function Devices({ onClose }: { onClose: () => void }) {
   const engine = useEngine();
-  const [devices, setDevices] = useState<Device[] | null>(null);
+  const [devices, setDevices] = useState<(Device & { isInactive?: boolean })[] | null>(null);
   const [error, setError] = useState<string | null>(null);
-  const load = useCallback(() => engine.client.rest.devices().then(setDevices).catch((failed: unknown) => setError(sentence(failed))), [engine]);
+  const load = useCallback(async () => {
+    try {
+      const [active, inactive] = await Promise.all([engine.client.rest.devices(), engine.client.rest.inactiveDevices()]);
+      setDevices([...active, ...inactive.map((device) => ({ ...device, isInactive: true }))]);
+    } catch (failed) {
+      setError(sentence(failed));
+    }
+  }, [engine]);
   useEffect(() => { void load(); }, [load]);
   const revoke = (act: Promise<void>) => act.then(load).catch((failed: unknown) => setError(sentence(failed)));
   const others = (devices ?? []).filter((device) => !device.current);
@@ -29,6 +36,7 @@ export function Devices({ onClose }: { onClose: () => void }) {
             <div className="min-w-0 flex-1">
               <p className="truncate font-medium"><bdi>{device.label || t('devices.unnamed')}</bdi>{device.current && <span className="ms-2 rounded bg-accent-soft px-1.5 py-0.5 text-xs font-medium text-accent-text">{t('devices.current')}</span>}</p>
               <p className="text-sm text-ink-2"><bdi>{device.address}</bdi> · <time dateTime={new Date(device.last_used).toISOString()} title={exactOf(device.last_used)}>{agoOf(device.last_used)}</time></p>
+              {device.isInactive && <p className="text-sm text-ink-2">{t('devices.inactive')}</p>}
             </div>
             {!device.current && <button type="button" className="btn btn-danger" aria-label={t('devices.signOutNamed', { name: device.label || t('devices.unnamed') })} onClick={() => void revoke(engine.client.rest.revoke(device.login))}>{say('me.signOut')}</button>}
           </li>
