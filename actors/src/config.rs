@@ -25,6 +25,8 @@ pub struct Config {
     pub node_tail_bytes_max: usize,
     /// Size of the history page cache. The least used pages are evicted first.
     pub pages_bytes_max: usize,
+    /// How many of a room's newest events an unread count examines. The counts of one request read about twice as many in all.
+    pub unread_scan_events: u64,
     /// A page cache shared between nodes.
     pub cache: Option<Arc<Cache>>,
     /// Between runs, the projector sleeps for the first duration and then waits up to the second for a wake-up. It skips both under a large
@@ -63,6 +65,7 @@ impl Default for Config {
             tail_bytes_max: 8 << 20,
             node_tail_bytes_max: 256 << 20,
             pages_bytes_max: PAGES_BYTES_MAX,
+            unread_scan_events: 200_000,
             cache: None,
             project_every: (Duration::from_millis(50), Duration::from_secs(1)),
             project_calmly: Duration::from_secs(1),

@@ -11,7 +11,7 @@ use schema::{Event, EventBody, RoomId, UserId, limits};
 use store::Error;
 use store::memory::{Bounds, Cache};
 
-use super::{AnnotatedMessages, Counted, PageStart, Reader, Unread, View, room_state};
+use super::{AnnotatedMessages, Counted, OverBudget, PageStart, Reader, ScanBudget, Unread, View, room_state};
 use crate::journal::weight;
 
 const PARTICIPANTS_MAX: usize = 10;
@@ -91,32 +91,34 @@ impl Reader {
         entry: &SessionRoom,
         view: &View,
         counted: Counted,
-    ) -> Result<(SessionRoom, Unread), Error> {
+        budget: &ScanBudget,
+    ) -> Result<Result<(SessionRoom, Unread), OverBudget>, Error> {
         if entry.mark.ordinal >= view.ordinal && entry.unread_from.is_none() && entry.mentions.is_empty() {
-            return Ok((entry.clone(), Unread::default()));
+            return Ok(Ok((entry.clone(), Unread::default())));
         }
         let key = (entry.room, user, counted);
         if let Some(cached) = self.inbox.unread.get(&key).filter(|cached| cached.head == view.head && cached.from_session == *entry) {
-            return Ok((cached.with_mentions.clone(), cached.unread.clone()));
+            return Ok(Ok((cached.with_mentions.clone(), cached.unread.clone())));
         }
         let looked_up = self.look_up_mentions(user, entry, view).await;
         let is_complete = looked_up.is_some();
         let with_mentions = looked_up.unwrap_or_else(|| entry.clone());
         let state = room_state(user, &with_mentions, view);
-        let unread = match self.count_unread(user, &state, counted).await {
+        let unread = match self.count_unread(user, &state, counted, budget).await {
             // In a damaged room, every message above the marker counts.
             Err(Error::Corrupt(_)) => {
                 let count = (state.ordinal - state.read_ordinal).clamp(u64::from(state.unread_from.is_some()), limits::UNREAD_MAX);
-                return Ok((with_mentions, Unread { count, ..Unread::default() }));
+                return Ok(Ok((with_mentions, Unread { count, ..Unread::default() })));
             }
             unread => unread?,
         };
-        if is_complete && !unread.is_partial {
+        let Ok(unread) = unread else { return Ok(Err(OverBudget)) };
+        if is_complete {
             let state =
                 UnreadState { head: view.head, from_session: entry.clone(), with_mentions: with_mentions.clone(), unread: unread.clone() };
             self.inbox.unread.insert(key, Arc::new(state));
         }
-        Ok((with_mentions, unread))
+        Ok(Ok((with_mentions, unread)))
     }
 }
 

@@ -70,8 +70,8 @@ pub use pins::Pinned;
 pub(crate) use prefetched::{PrefetchedTail, replayed_range};
 pub(crate) use rooms::{ROOMS_PAGE, presence_rooms, room_list, rooms_in, with_remaining_rows};
 pub use transcript::{AnnotatedMessages, PageStart};
-pub(crate) use unread::Counted;
 pub use unread::Unread;
+pub(crate) use unread::{Counted, OverBudget, ScanBudget};
 pub use view::room_state;
 pub(crate) use viewers::{access_after, apply_edit, finish, read_authors};
 

@@ -12,7 +12,7 @@ use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use super::Node;
 use crate::delivery::room_state;
 use crate::error::{Refused, code_of};
-use crate::history::{AnnotatedMessages, Counted, PageStart, Unread, View, empty_if_damaged};
+use crate::history::{AnnotatedMessages, Counted, OverBudget, PageStart, ScanBudget, Unread, View, empty_if_damaged};
 use crate::limits::shed::Class;
 
 /// The rooms that one request tests against its filters. After that the page is returned short.
@@ -72,8 +72,6 @@ pub struct InboxEntry {
     /// The seqs of the messages that `state.unread` leaves out.
     pub uncounted: Vec<u64>,
     pub older: Option<OlderUnread>,
-    /// `state.unread` may be too low, and a later request gets further.
-    pub is_partial: bool,
     /// The view as of which the user is a member.
     view: View,
 }
@@ -84,6 +82,22 @@ struct Candidate<'a> {
     position: InboxPosition,
     head: u64,
     entry: &'a SessionRoom,
+}
+
+/// The budgets of one request's unread counts. The first room has its own, so that every request makes progress.
+struct Budgets {
+    first: ScanBudget,
+    others: ScanBudget,
+}
+
+impl Budgets {
+    fn new(events_per_count: u64) -> Self {
+        Self { first: ScanBudget::new(events_per_count), others: ScanBudget::new(events_per_count) }
+    }
+
+    fn at(&self, position: usize) -> &ScanBudget {
+        if position == 0 { &self.first } else { &self.others }
+    }
 }
 
 impl Node {
@@ -137,7 +151,8 @@ impl Node {
         let mut page = Vec::new();
         let mut examined = 0;
         let end = candidates.len().min(EXAMINED_MAX);
-        while page.len() < query.limit && examined < end {
+        let budgets = Budgets::new(self.services.config.unread_scan_events);
+        'page: while page.len() < query.limit && examined < end {
             let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
             let rooms: Vec<RoomId> = batch.iter().map(|candidate| candidate.entry.room).collect();
             let matches = match selection {
@@ -145,14 +160,16 @@ impl Node {
                 None => vec![true; rooms.len()],
             };
             let matching: Vec<usize> = (0..batch.len()).filter(|index| matches[*index]).collect();
-            let reads: Vec<_> = matching.into_iter().map(|index| self.inbox_entry(user, batch[index], &query, counted)).collect();
+            let reads: Vec<_> = matching.into_iter().map(|index| self.inbox_entry(user, batch[index], &query, counted, budgets.at(examined + index))).collect();
             let mut entries = try_join_all(reads).await?.into_iter();
             for is_match in matches {
                 if page.len() < query.limit {
-                    examined += 1;
                     if is_match {
-                        page.extend(entries.next().flatten());
+                        // The next page starts with a room that is over the budget.
+                        let Some(Ok(entry)) = entries.next() else { break 'page };
+                        page.extend(entry);
                     }
+                    examined += 1;
                 }
             }
         }
@@ -166,23 +183,24 @@ impl Node {
         candidate: Candidate<'_>,
         query: &InboxQuery,
         counted: Counted,
-    ) -> Result<Option<InboxEntry>, ErrorCode> {
+        budget: &ScanBudget,
+    ) -> Result<Result<Option<InboxEntry>, OverBudget>, ErrorCode> {
         let Candidate { position, head, entry } = candidate;
         let reader = self.reader();
-        let Some(view) = self.listed_view(entry.room).await?.filter(|view| query.matches(view)) else { return Ok(None) };
+        let Some(view) = self.listed_view(entry.room).await?.filter(|view| query.matches(view)) else { return Ok(Ok(None)) };
         // The session may not have heard of a removal yet.
         if !view.is_still_member(entry.since) && !empty_if_damaged(reader.has_member(entry.room, &view, user).await).map_err(code_of)? {
-            return Ok(None);
+            return Ok(Ok(None));
         }
-        let (entry, Unread { count, uncounted, older, is_partial }) =
-            reader.unread_state(user, entry, &view, counted).await.map_err(code_of)?;
+        let unread_state = reader.unread_state(user, entry, &view, counted, budget).await.map_err(code_of)?;
+        let Ok((entry, Unread { count, uncounted, older })) = unread_state else { return Ok(Err(OverBudget)) };
         let mut state = room_state(user, &entry, &view);
         // Clients keep their rows in order by this time.
         if view.head == head {
             state.at = position.0;
         }
         let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
-        Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, older, is_partial, view }))
+        Ok(Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, older, view })))
     }
 
     /// Returns the ordinal of each of `rooms` that the user is in.
@@ -199,7 +217,7 @@ impl Node {
         empty_if_damaged(self.reader().preview(entry.state.room, &entry.view).await)
     }
 
-    /// Sets `unread` where it is 0, and in the most recently active of the other rooms. A failed count is left unset.
+    /// Sets `unread` where it is 0, and in the most recently active of the other rooms. A count that fails or is over the budget is left unset.
     pub async fn set_unread(&self, user: UserId, states: &mut [RoomState]) {
         let mut to_count = Vec::new();
         for state in states {
@@ -211,14 +229,15 @@ impl Node {
         }
         to_count.sort_unstable_by_key(|state| Reverse(state.at));
         to_count.truncate(COUNTED_MAX);
-        for batch in to_count.chunks_mut(BATCH_MAX) {
+        let budgets = Budgets::new(self.services.config.unread_scan_events);
+        for (start, batch) in (0..).step_by(BATCH_MAX).zip(to_count.chunks_mut(BATCH_MAX)) {
             if self.services.shed.check(Class::History).is_err() {
                 return;
             }
-            let counts: Vec<_> = batch.iter().map(|state| self.reader().count_unread(user, state, Counted::All)).collect();
+            let counts: Vec<_> = batch.iter().enumerate().map(|(index, state)| self.reader().count_unread(user, state, Counted::All, budgets.at(start + index))).collect();
             let counts = join_all(counts).await;
             for (state, unread) in batch.iter_mut().zip(counts) {
-                state.unread = unread.ok().map(|unread| unread.count);
+                state.unread = unread.ok().and_then(Result::ok).map(|unread| unread.count);
             }
         }
     }

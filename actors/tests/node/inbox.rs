@@ -14,7 +14,7 @@ use schema::record::{RoomListEntry, Table};
 use schema::rest::OlderUnread;
 use schema::server::RoomState;
 use schema::{ErrorCode, Event, Role, RoomId, RoomKind, RoomSettings, UserId, limits};
-use store::{Records, Write};
+use store::{Records, SimStore, Write};
 use uuid::Uuid;
 
 use crate::node::counting_store::CountingStore;
@@ -259,6 +259,45 @@ async fn a_count_is_exact_up_to_its_cap() {
     );
     let state = RoomState { read_seq: 7, read_ordinal: 6, ..entry.state };
     assert_eq!(unread(&fixture.node, user(2), state).await, Some(limits::UNREAD_MAX - 1));
+}
+
+/// A node whose unread counts examine 200 events.
+async fn with_short_scans() -> TestNode {
+    TestNode::with_config(Config { slots: 4, unread_scan_events: 200, ..Config::default() }, SimStore::default()).await
+}
+
+#[tokio::test]
+async fn a_message_beyond_the_scan_limit_still_counts() {
+    let fixture = with_short_scans().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let hello = append(&fixture, 1, room, post("hello")).await;
+    for _ in 0..450 {
+        append(&fixture, 1, room, edit(hello)).await;
+    }
+    append(&fixture, 2, room, post("own")).await;
+    let entry = only_entry(&fixture, 2).await;
+    assert_eq!((entry.state.unread, entry.uncounted, entry.older), (Some(1), vec![453], None));
+    assert_eq!(unread(&fixture.node, user(2), entry.state).await, Some(1));
+}
+
+#[tokio::test]
+async fn a_page_ends_where_its_counts_have_spent_the_budget() {
+    let fixture = with_short_scans().await;
+    for _ in 0..6 {
+        let room = fixture.create_group(user(1), &[user(2)]).await;
+        for _ in 0..210 {
+            append(&fixture, 1, room, post("hello")).await;
+        }
+    }
+    let (mut counts, next) = fixture.node.inbox(user(2), page_of(10)).await.unwrap();
+    assert!((1..6).contains(&counts.len()), "{} rooms", counts.len());
+    let mut query = InboxQuery { after: next, ..page_of(10) };
+    while query.after.is_some() {
+        let (page, next) = fixture.node.inbox(user(2), query).await.unwrap();
+        counts.extend(page);
+        query.after = next;
+    }
+    assert_eq!(counts.iter().map(|entry| entry.state.unread).collect::<Vec<_>>(), [Some(210); 6]);
 }
 
 #[tokio::test]

@@ -55,9 +55,6 @@ response_bodies! {
         /// Present if `uncounted` does not reach back to the read marker, or the room is marked as unread.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         older: Option<OlderUnread>,
-        /// The node has not read all of a long history yet, so `unread` may be too low. A repeated request gets further.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        partial: bool,
     }
     /// The part of an unread count that lies before the messages that `uncounted` covers.
     OlderUnread {

@@ -141,7 +141,6 @@ pub async fn unread(
         unread: entry.state.unread.unwrap_or_default(),
         uncounted: entry.uncounted,
         older: entry.older,
-        partial: entry.is_partial,
     });
     Ok(Json(UnreadCounts { rooms: rooms.collect(), cursor: next.map(format_cursor) }))
 }

@@ -119,9 +119,7 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
     add(room, uncounted);
   }
 
-  /** Returns the rooms whose count is partial. */
-  async function fetchCounts(wanted: readonly RoomId[]): Promise<RoomId[]> {
-    const partial: RoomId[] = [];
+  async function fetchCounts(wanted: readonly RoomId[]): Promise<void> {
     const remaining = new Set(wanted);
     let cursor: string | undefined;
     do {
@@ -130,11 +128,9 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
       for (const count of page.rooms) {
         apply(count);
         remaining.delete(count.room);
-        if (count.partial) partial.push(count.room);
       }
       cursor = isStopped || remaining.size === 0 ? undefined : page.cursor;
     } while (cursor);
-    return partial;
   }
 
   function retry(ids: readonly RoomId[]): void {
@@ -152,10 +148,7 @@ export function trackUnread(client: Client, { timeline = false }: { timeline?: b
     changed.clear();
     if (missing.length === 0) return;
     fetchCounts(missing).then(
-      (partial) => {
-        if (partial.length > 0) retry(partial);
-        else failures = 0;
-      },
+      () => (failures = 0),
       (error: Partial<RequestError>) => {
         if (error.temporary) retry(missing);
       },

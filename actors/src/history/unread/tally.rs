@@ -94,12 +94,20 @@ impl Tally {
         self.unread.older.get_or_insert(OlderUnread { through: self.seq.max(self.after), ordinal: self.ordinal, unread: Vec::new() });
     }
 
+    /// Counts all messages that the walk did not reach. Without `older`, a client counts from its marker, and so includes them too.
+    fn count_unexamined(&mut self) {
+        let unexamined = (self.ordinal - self.read_ordinal).min(self.seq - self.after);
+        self.unread.count = limits::UNREAD_MAX.min(self.unread.count + unexamined);
+        self.unread.older = None;
+    }
+
     pub fn finish(mut self) -> Unread {
-        // A client does not know the ordinal at a mark either.
-        if self.is_above_marker() || self.is_marked_unread {
+        if self.next_seq().is_some() {
+            self.count_unexamined();
+        } else if self.is_above_marker() || self.is_marked_unread {
+            // A client does not know the ordinal at a mark either.
             self.start_older();
         }
-        self.unread.is_partial = self.next_seq().is_some();
         self.unread.uncounted.reverse();
         if let Some(older) = &mut self.unread.older {
             older.unread.reverse();
