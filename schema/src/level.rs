@@ -60,6 +60,7 @@ pub const NEW_STORED_KINDS: &[&str] = &[
     "record inbox_row_event",
     "record login_from_provider",
     "record notify_account_issuers",
+    "record notify_account_ties",
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].

@@ -67,3 +67,18 @@ fn entry_suffix(room: RoomId, seq: u64, shares_time: bool) -> Uuid {
     let order = (u128::from(u32::MAX) << 96) | (u128::from(seq) << 48);
     Uuid::from_u128(order | (hash.as_u128() >> 80))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_with_the_same_time_sort_in_the_order_of_their_events() {
+        let room = RoomId::from_bytes([1; 16]);
+        let id = |seq, shares_time| entry(1_000, entry_suffix(room, seq, shares_time), AuditActor::System, "room.setMember", &[]).id;
+        for first in 2..300 {
+            let ids = [id(first, false), id(first + 1, true), id(first + 2, true)];
+            assert!(ids.is_sorted_by(|earlier, later| earlier < later), "{ids:?}");
+        }
+    }
+}

@@ -1,6 +1,6 @@
 //! The e-mail digest of missed mentions. Each interval's mentions get one more interval to be read before they are mailed.
 
-use schema::record::{NotifyAccount, VerifiedEmail};
+use schema::record::{InboxRow, NotifyAccount, VerifiedEmail};
 use schema::rest::ActivityKind;
 use schema::{ErrorCode, UserId};
 
@@ -8,6 +8,7 @@ use super::Notifier;
 use super::decide::{Situation, Subject, interest};
 use super::outbox::GIVE_UP_MS;
 use super::tasks::Task;
+use super::watermark::Watermark;
 use crate::mail::{Block, Letter, Permit, SEND_TIMEOUT};
 use crate::{Error, now_ms};
 
@@ -19,6 +20,8 @@ struct Digest {
     email: VerifiedEmail,
     /// Newest first, and not empty.
     missed: Vec<Subject>,
+    /// Covers `missed`.
+    through: Watermark,
 }
 
 impl Notifier {
@@ -50,18 +53,19 @@ impl Notifier {
         if recovery.suspends(recovery.email) || self.host.is_disabled(user).await? {
             return Ok(None);
         }
-        let missed = self.missed_mentions(&account, until).await?;
-        Ok((!missed.is_empty()).then_some(Digest { account, email, missed }))
+        let rows = self.inbox_rows(user, account.digested.max(account.activity_read), until.to_be_bytes().to_vec()).await?;
+        let missed = self.missed_mentions(&account, &rows).await?;
+        let through = missed.first().map(|newest| Watermark::through(newest.at, &rows));
+        Ok(through.map(|through| Digest { account, email, missed, through }))
     }
 
     pub(super) async fn send_digest(&self, permit: Permit, user: UserId, until: u64) -> anyhow::Result<()> {
-        let Some(Digest { account, email, missed }) = self.digest(user, until).await? else { return Ok(()) };
-        let newest = missed[0].at;
+        let Some(Digest { account, email, missed, through }) = self.digest(user, until).await? else { return Ok(()) };
         let letter = self.digest_letter(&missed, &email, account.preferences.hide_previews).await?;
 
         // Each node that saw a mention has scheduled this job.
         let lease = self.update(user, |current| {
-            if now_ms() < current.digest_lease || current.digested != account.digested || current.email != account.email {
+            if now_ms() < current.digest_lease || Watermark::digested(current) != Watermark::digested(&account) || current.email != account.email {
                 return Err(Error::new(ErrorCode::Busy, "another job is sending this digest"));
             }
             current.digest_lease = now_ms() + LEASE_MS;
@@ -75,7 +79,8 @@ impl Notifier {
         let release = self.edit(user, |current| {
             current.digest_lease = 0;
             if retry.is_none() {
-                current.digested = current.digested.max(newest);
+                let Watermark { at, ties } = Watermark::digested(current).further(through.clone());
+                (current.digested, current.digested_ties) = (at, ties);
             }
         });
         release.await?;
@@ -83,13 +88,17 @@ impl Notifier {
     }
 
     /// Newest first.
-    async fn missed_mentions(&self, account: &NotifyAccount, until: u64) -> Result<Vec<Subject>, Error> {
+    async fn missed_mentions(&self, account: &NotifyAccount, rows: &[InboxRow]) -> Result<Vec<Subject>, Error> {
         let user = account.user;
         let mut missed = Vec::new();
         let situation = Situation { user, ..Situation::default() };
-        for row in self.inbox_rows(user, account.digested.max(account.activity_read), until.to_be_bytes().to_vec()).await? {
+        let mailed = Watermark::digested(account);
+        let read = Watermark::read(account);
+        for row in rows {
             if row.kind == ActivityKind::Mention
-                && let Some(subject) = self.resolve(&row, &[]).await?
+                && !mailed.covers(row)
+                && !read.covers(row)
+                && let Some(subject) = self.resolve(row, &[]).await?
                 && interest(&subject, &account.preferences, &situation).is_ok()
                 && !self.has_read(&subject, user).await?
             {

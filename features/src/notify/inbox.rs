@@ -13,6 +13,7 @@ use schema::{Event, EventBody, RoomId, UserId};
 use store::{Range, RecordsExt, Write};
 
 use super::decide::Subject;
+use super::watermark::Watermark;
 use super::{Notifier, expiry, invalid, keywords};
 use crate::platform::host::empty_if_damaged;
 use crate::{Error, now_ms};
@@ -42,7 +43,7 @@ impl Notifier {
     pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<ActivityPage, Error> {
         let before = URL_SAFE_NO_PAD.decode(&query.cursor).ok().filter(|sort| matches!(sort.len(), 0 | 24 | 32));
         let before = before.ok_or_else(|| invalid("invalid `cursor`; use the one from the previous page"))?;
-        let account = match self.raise_read(user, 1).await {
+        let account = match self.raise_read(user, Watermark::through(1, &[])).await {
             Ok(account) => account,
             // A read-only store can still list.
             Err(_) => self.account(user).await?,
@@ -50,13 +51,13 @@ impl Notifier {
         if let Err(error) = self.index_earlier_keywords(&account).await {
             tracing::debug!(%error, %user, "failed to index a user's keywords; retrying at the next listing");
         }
-        let read = account.activity_read;
-        let mut rows = self.inbox_rows(user, if query.unread { read } else { 0 }, before).await?;
+        let read = Watermark::read(&account);
+        let mut rows = self.inbox_rows(user, if query.unread { read.at } else { 0 }, before).await?;
         let mut items = Vec::new();
         let mut found = 0;
         let cursor = rows.get(ROWS_MAX - 1).map(cursor_after);
         rows.dedup_by(|older, newer| is_rewritten_as(older, newer));
-        rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind));
+        rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind) && !(query.unread && read.covers(row)));
         for chunk in rows.chunks(CONCURRENT_ROWS) {
             let loads: Vec<_> = chunk.iter().map(|row| self.item(row, &account)).collect();
             let loaded = try_join_all(loads).await?;
@@ -73,19 +74,25 @@ impl Notifier {
     }
 
     pub async fn mark_inbox_read(&self, user: UserId, until: u64) -> Result<(), Error> {
-        self.raise_read(user, until.min(now_ms() + CLOCK_MARGIN_MS)).await?;
+        let until = until.min(now_ms() + CLOCK_MARGIN_MS);
+        let rows = self.inbox_rows(user, until, (until + 1).to_be_bytes().to_vec()).await?;
+        self.raise_read(user, Watermark::through(until, &rows)).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(())
     }
 
-    async fn raise_read(&self, user: UserId, until: u64) -> Result<NotifyAccount, Error> {
-        self.edit(user, |account| account.activity_read = account.activity_read.max(until)).await
+    async fn raise_read(&self, user: UserId, mark: Watermark) -> Result<NotifyAccount, Error> {
+        let raise = move |account: &mut NotifyAccount| {
+            let Watermark { at, ties } = Watermark::read(account).further(mark.clone());
+            (account.activity_read, account.activity_read_ties) = (at, ties);
+        };
+        self.edit(user, raise).await
     }
 
-    /// The newest rows later than `since`, below the sort key `before` unless it is empty.
+    /// The newest rows from the time `since` on, below the sort key `before` unless it is empty.
     pub(super) async fn inbox_rows(&self, user: UserId, since: u64, before: Vec<u8>) -> Result<Vec<InboxRow>, store::Error> {
         let now = now_ms();
-        let from = (since + 1).to_be_bytes().to_vec();
+        let from = since.to_be_bytes().to_vec();
         let mut rows = Vec::new();
         if !before.is_empty() && before <= from {
             return Ok(rows);
@@ -137,7 +144,8 @@ impl Notifier {
     async fn item(&self, row: &InboxRow, account: &NotifyAccount) -> Result<Option<ActivityItem>, Error> {
         let Some(subject) = self.resolve(row, &account.preferences.keywords).await? else { return Ok(None) };
         let preview = self.preview(&subject).await?.text;
-        let unread = row.at > account.activity_read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
+        let is_marked_read = Watermark::read(account).covers(row);
+        let unread = !is_marked_read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
         let InboxRow { at, kind, room, seq, actor, .. } = row.clone();
         let emoji = self.reaction(row).await?;
         Ok(Some(ActivityItem { kind, room, seq, actor, at, emoji, preview, unread }))

@@ -40,6 +40,7 @@ mod subscription;
 mod tasks;
 mod unstored;
 mod watchers;
+mod watermark;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,21 +1,21 @@
-//! The expiry of notification rows, which tests against a running server cannot wait for.
+//! The expiry and the timing of notification rows, which tests against a running server cannot control.
 
 use std::sync::Arc;
 
 use features::integrations::Registry;
 use features::mail::Mailer;
 use features::moderation::Blocks;
-use features::notify::{Config, Notifier};
+use features::notify::{Config, InboxQuery, Notifier};
 use features::outbound::{Outbound, Policy};
 use features::server_api::ApiKeys;
 use features::{jobs, now_ms};
 use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyExpiryRow, OutcomeRow};
 use schema::rest::{ActivityKind, NotifyReason};
 use schema::{RoomId, UserId};
-use store::Write;
+use store::{SimStore, Write};
 use tokio::task::JoinSet;
 
-use crate::fixture::{self, Cluster, Process, until};
+use crate::fixture::{self, AUTHOR, Cluster, Process, until};
 
 /// Pushes only to loopback.
 pub fn start(node: &Process, tasks: &mut JoinSet<()>) -> Arc<Notifier> {
@@ -75,4 +75,31 @@ fn an_expired_week_is_deleted_and_the_next_one_stays() {
 #[test]
 fn a_week_of_an_earlier_release_expires_too() {
     expires_one_week(r#"{"expire":{"week":100}}"#, |week, user| Write::put(&NotifiedUser { week, user }, 1));
+}
+
+#[test]
+fn marking_the_inbox_as_read_leaves_out_a_later_entry_with_the_same_time() {
+    let cluster = Cluster::start(1, || fixture::store(Arc::<SimStore>::default()));
+    let Process { host, runtime, .. } = &cluster.nodes[0];
+    let mut tasks = JoinSet::new();
+    let notifier = start(&cluster.nodes[0], &mut tasks);
+    let room = cluster.create_room(1);
+    let seqs = [cluster.post(room), cluster.post(room)];
+    let at = now_ms();
+    let store_entry = |seq| {
+        let row = InboxRow { user: AUTHOR, at, kind: ActivityKind::Reply, room, seq, actor: AUTHOR, emoji: None, event: Some(seq) };
+        host.records().put_many(vec![Write::put(&row, at)])
+    };
+    let unread = async || {
+        let query = InboxQuery { kind: None, unread: true, cursor: String::new(), limit: 10 };
+        notifier.inbox(AUTHOR, query).await.unwrap().items.iter().map(|item| item.seq).collect::<Vec<_>>()
+    };
+    runtime.block_on(async {
+        store_entry(seqs[0]).await.unwrap();
+        notifier.mark_inbox_read(AUTHOR, at).await.unwrap();
+        store_entry(seqs[1]).await.unwrap();
+        assert_eq!(unread().await, [seqs[1]]);
+        notifier.mark_inbox_read(AUTHOR, at).await.unwrap();
+        assert!(unread().await.is_empty());
+    });
 }

@@ -24,8 +24,14 @@ pub struct NotifyAccount {
     pub pending_email: Option<PendingEmail>,
     /// Inbox entries up to this time are read.
     pub activity_read: u64,
+    /// Of the entries at exactly `activity_read`, only these are read, by room and event. Empty means all.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub activity_read_ties: Vec<(RoomId, u64)>,
     /// Mentions up to this time need no further digest.
     pub digested: u64,
+    /// Like `activity_read_ties`, for `digested`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub digested_ties: Vec<(RoomId, u64)>,
     /// Until this time, one job has the right to send a digest.
     pub digest_lease: u64,
 }

@@ -24,6 +24,7 @@ pub fn records() {
         retry_at: Some(AT + 4_000),
     };
     check("notify_account", &account());
+    check("notify_account_ties", &NotifyAccount { activity_read_ties: vec![(room, 7)], digested_ties: vec![(room, 9)], ..account() });
     let extra = NotifyAccountExtra { data_only: ["s1".to_owned()].into(), issuers: Vec::new() };
     check_extended("notify_account_extra", &StoredNotifyAccount { record: account(), extra });
     let issuers = vec![PushIssuer { device: "s1".into(), key: IntegrationId::from_bytes([6; 16]) }];
@@ -72,7 +73,9 @@ fn account() -> NotifyAccount {
         email: Some(VerifiedEmail { address: "ann@example.org".into(), unsubscribe_code: "code".into() }),
         pending_email: Some(PendingEmail { address: "new@example.org".into(), code_hash: Bytes::from_static(b"hash"), expires_at: AT }),
         activity_read: AT,
+        activity_read_ties: Vec::new(),
         digested: AT,
+        digested_ties: Vec::new(),
         digest_lease: 0,
     }
 }
