@@ -60,6 +60,9 @@ pub enum EventBody {
         role: Option<Role>,
         /// Member count after this event.
         members: u32,
+        /// If `user` was a member and remains one, the seq of the event that set their former role. Written from feature level 5.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        previous: Option<u64>,
     },
     /// The room's settings were replaced.
     Settings(RoomSettings),

@@ -57,6 +57,7 @@ pub const NEW_STORED_KINDS: &[&str] = &[
     "record restored_accounts",
     "type LocationBackfill",
     "event edit_silent",
+    "event member_previous",
     "record inbox_row_event",
     "record login_from_provider",
     "record notify_account_issuers",

@@ -19,7 +19,7 @@ fn seqs(client: &mut Client, count: usize) -> Vec<u64> {
 }
 
 fn removal(seq: u64, removed: u8) -> EncodedEvent {
-    let body = EventBody::Member { user: user(removed), role: None, members: 1 };
+    let body = EventBody::Member { user: user(removed), role: None, members: 1, previous: None };
     let event = Event { room: room(1), seq, ordinal: 0, at: seq, user: user(9), cmid: Default::default(), body };
     EncodedEvent::new(ServerEvent::Event(event))
 }

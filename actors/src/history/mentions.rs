@@ -11,7 +11,7 @@ use schema::record::{Annotation, ExpiredRange, ExpiredRanges, HistoryRow, Key, M
 use schema::{Event, EventBody, RoomId, UserId};
 use store::memory::{Bounds, Cache};
 use store::records::decode;
-use store::{Error, Range};
+use store::{Error, Range, RecordsExt};
 
 use super::expired::skip_expired;
 use super::{Reader, View};
@@ -22,6 +22,8 @@ const REPORTED_MAX: usize = 100;
 const CANDIDATES_MAX: usize = 1_000;
 /// Index partitions read per room, newest first. They cover two million events.
 const BUCKETS_MAX: usize = 16;
+/// Role changes that are followed back towards a member's join.
+const ROLE_CHANGES_MAX: usize = 100;
 const CONCURRENT_CHECKS: usize = 16;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -75,12 +77,13 @@ impl Reader {
             return Ok(Vec::new());
         }
         let tail = self.outline_through(room, head).await?;
-        let applies = |mentions: &Mentions| mentions.includes(user, session_room.since);
+        let joined = self.member_since(room, session_room.since, read, &tail).await?;
+        let applies = |mentions: &Mentions| mentions.includes(user, joined);
         let recent = tail.iter().filter_map(|event| Mentions::of(event)).filter(applies).map(|mentions| mentions.seq);
         let mut candidates: BTreeSet<u64> = recent.chain(session_room.mentions.iter().copied()).collect();
         let mut ranges = vec![between(MentionRow::key_of(user, room, read + 1), MentionRow::key_of(user, room, u64::MAX))];
         ranges.extend(buckets(read + 1, head, |seq| MentionRow::index_key(user, room, seq)));
-        ranges.extend(buckets(read.max(session_room.since) + 1, head, |seq| MentionRow::channel_key(room, seq)));
+        ranges.extend(buckets(read.max(joined) + 1, head, |seq| MentionRow::channel_key(room, seq)));
         for row in self.records.scan_all(ranges).await?.iter().flatten() {
             candidates.insert(decode::<MentionRow>(row)?.seq);
         }
@@ -95,6 +98,24 @@ impl Reader {
         }
         found.truncate(REPORTED_MAX);
         Ok(found)
+    }
+
+    /// Follows a member's role changes back from the event `seq`. Returns the seq of their join, or an earlier role's that is at most `read`.
+    async fn member_since(&self, room: RoomId, mut seq: u64, read: u64, tail: &[Arc<Event>]) -> Result<u64, Error> {
+        let previous_of = |event: &Event| if let EventBody::Member { previous, .. } = event.body { previous } else { None };
+        for _ in 0..ROLE_CHANGES_MAX {
+            // The first event creates the room.
+            if seq <= read.max(1) {
+                break;
+            }
+            let previous = match tail.iter().find(|event| event.seq == seq) {
+                Some(event) => previous_of(event),
+                None => self.records.fetch::<HistoryRow>(HistoryRow::key_of(room, seq)).await?.and_then(|(row, _)| previous_of(&row.0)),
+            };
+            let Some(previous) = previous else { break };
+            seq = previous;
+        }
+        Ok(seq)
     }
 
     /// The seq of the newest message that ever had a mention, or 0, and the expired ranges, which share its partition. The room's

@@ -15,6 +15,10 @@ impl Members {
     pub fn role(&self, user: UserId) -> Option<Role> {
         self.rows.get(&user).and_then(|(role, _)| *role)
     }
+    /// The seq of the event that set a current member's role.
+    pub fn role_seq(&self, user: UserId) -> Option<u64> {
+        self.rows.get(&user).and_then(|(role, seq)| role.and(Some(*seq)))
+    }
     pub fn count(&self) -> u32 {
         self.present
     }

@@ -465,7 +465,8 @@ fn is_direct(room: RoomId, members: &[Member]) -> bool {
 fn member_event(state: &State, user: UserId, role: Option<Role>) -> EventBody {
     let before = state.members.role(user).is_some();
     let members = state.members.count() + u32::from(role.is_some()) - u32::from(before);
-    EventBody::Member { user, role, members }
+    let previous = state.members.role_seq(user).filter(|_| role.is_some() && state.supports(Capability::SafeDefaults));
+    EventBody::Member { user, role, members, previous }
 }
 
 fn require_another_owner(state: &State, user: UserId) -> Check<()> {

@@ -3,7 +3,7 @@
 use schema::client::RoomCommand;
 use schema::mention::{mentions, mentions_all};
 use schema::record::MentionRow;
-use schema::{RoomId, ServerEvent, UserId};
+use schema::{Role, RoomId, ServerEvent, UserId};
 use store::{Range, Records};
 
 use crate::support::{TestCluster, connection_id, header, user};
@@ -84,6 +84,23 @@ async fn channel_mentions_skip_the_author_and_later_members_and_write_nothing_pe
     chat.expect(chat.author, &[]).await;
     chat.expect(newcomer, &[]).await;
     assert_eq!(chat.cluster.store.scan(Range::all(MentionRow::index_key(chat.reader, chat.room, 0), 1)).await.unwrap(), []);
+}
+
+#[tokio::test]
+async fn a_role_change_keeps_channel_mentions_and_a_new_join_does_not() {
+    let mut chat = Chat::new().await;
+    let newcomer = chat.cluster.user_owned_by(3);
+    let early = chat.post("<@channel>").await;
+    chat.execute(RoomCommand::Invite { user: newcomer }).await;
+    let late = chat.post("<@channel>").await;
+    for (user, seqs) in [(chat.reader, &[early, late][..]), (newcomer, &[late][..])] {
+        chat.execute(RoomCommand::SetRole { user, role: Role::Moderator }).await;
+        chat.execute(RoomCommand::Invite { user }).await;
+        chat.expect(user, seqs).await;
+    }
+    chat.execute(RoomCommand::Kick { user: newcomer }).await;
+    chat.execute(RoomCommand::Invite { user: newcomer }).await;
+    chat.expect(newcomer, &[]).await;
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use crate::core::room::user;
 fn events() -> Vec<Arc<Event>> {
     let named = |name: &str| RoomSettings { name: name.into(), ..RoomSettings::default() };
     let message = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None, ..Default::default() });
-    let member = |n, role| EventBody::Member { user: user(n), role, members: 0 };
+    let member = |n, role| EventBody::Member { user: user(n), role, members: 0, previous: None };
     let bodies = [
         EventBody::Created { kind: RoomKind::Group, settings: named("first"), members: Vec::new() },
         member(1, Some(Role::Owner)),

@@ -43,7 +43,7 @@ async fn user_removed_during_the_membership_check_is_not_subscribed() {
     let mut join = pin!(subscribers.join(&reader, (user(2), 0), room, connection_id(1)));
     let mut context = Context::from_waker(Waker::noop());
     assert!(join.as_mut().poll(&mut context).is_pending(), "the tail has been read and the store read is pending");
-    let body = EventBody::Member { user: user(2), role: None, members: 1 };
+    let body = EventBody::Member { user: user(2), role: None, members: 1, previous: None };
     let removal = Arc::new(Event { room, seq: 2, ordinal: 0, at: 1, user: user(1), cmid: Default::default(), body });
     reader.slot_tail(reader.slot(room)).push(1, vec![removal.clone()]);
     subscribers.broadcast(room, &[removal]);
@@ -86,7 +86,7 @@ async fn readmitted_user_receives_events_only_from_the_new_join() {
     let reader = serving_reader(&fixture, room);
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
     assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().is_some());
-    let member = |role| EventBody::Member { user: user(2), role, members: 2 };
+    let member = |role| EventBody::Member { user: user(2), role, members: 2, previous: None };
     let secret = EventBody::React { target: 1, emoji: "+1".into(), on: true };
     let bodies = [(2, member(None)), (3, secret), (4, member(Some(Role::Member)))];
     let event = |(seq, body)| Arc::new(Event { room, seq, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body });

@@ -83,7 +83,7 @@ mod tests {
 
     fn removed() -> Script {
         let mut script = Script::valid();
-        script.logged(1, 5, EventBody::Member { user: user(2), role: None, members: 1 });
+        script.logged(1, 5, EventBody::Member { user: user(2), role: None, members: 1, previous: None });
         script.logged(1, 6, message_body("secret"));
         script.delivered(2, 5);
         script
@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn rejoined_user_may_read_missed_events() {
         let mut script = removed();
-        script.logged(1, 7, EventBody::Member { user: user(2), role: Some(Role::Member), members: 1 });
+        script.logged(1, 7, EventBody::Member { user: user(2), role: Some(Role::Member), members: 1, previous: None });
         script.add(2, Entry::Joined { room: room(), head: 7 });
         script.page(2, 6..=7, 7);
         script.assert_holds(Rule::C11);

@@ -133,7 +133,7 @@ impl Model {
                 schema::client::RoomCommand::Invite { user: user(2) }
             };
             self.script.sent(1, id, act);
-            self.script.logged(1, id, EventBody::Member { user: user(2), role, members: 2 });
+            self.script.logged(1, id, EventBody::Member { user: user(2), role, members: 2, previous: None });
             self.script.delivered(1, head);
             if role.is_none() {
                 self.script.delivered(2, head);

@@ -102,7 +102,7 @@ fn own_event_resolves_a_request_that_is_not_in_flight() {
 fn room_is_dropped_when_the_user_is_removed() {
     let mut core = device(Start::Head);
     receive(&mut core, ready(10));
-    let body = EventBody::Member { user: user(1), role: None, members: 1 };
+    let body = EventBody::Member { user: user(1), role: None, members: 1, previous: None };
     receive(&mut core, ServerEvent::Event(Event { body, ..event(11, 2, 111) }));
     assert!(core.room(room()).is_none());
 }

@@ -39,7 +39,7 @@ fn message(seq: u64) -> ServerEvent {
 }
 
 fn removal(seq: u64) -> ServerEvent {
-    ServerEvent::Event(event(seq, EventBody::Member { user: user(1), role: None, members: 1 }))
+    ServerEvent::Event(event(seq, EventBody::Member { user: user(1), role: None, members: 1, previous: None }))
 }
 
 fn mark(seq: u64, ordinal: u64) -> ServerEvent {

@@ -37,7 +37,7 @@ impl Event {
             }
             EventBody::Settings(settings) => is_deleted.then(|| EventBody::Settings(settings.redacted()))?,
             EventBody::Pin { target: _, on: _ }
-            | EventBody::Member { user: _, role: _, members: _ }
+            | EventBody::Member { user: _, role: _, members: _, previous: _ }
             | EventBody::Erased
             | EventBody::RoomDeleted { workspace: _ }
             | EventBody::EncryptionEnabled {}

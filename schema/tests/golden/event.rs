@@ -40,8 +40,8 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         Delete "delete_reason" => EventBody::Delete { target: 3, reason: Some("spam".into()) },
         React "react" => EventBody::React { target: 3, emoji: "👍".into(), on: true },
         Pin "pin" => EventBody::Pin { target: 3, on: false },
-        Member "member" => EventBody::Member { user: bob(), role: Some(Role::Moderator), members: 2 },
-        Member "member_gone" => EventBody::Member { user: bob(), role: None, members: 1 },
+        Member "member" => EventBody::Member { user: bob(), role: Some(Role::Moderator), members: 2, previous: None },
+        Member "member_gone" => EventBody::Member { user: bob(), role: None, members: 1, previous: None },
         Settings "settings" => EventBody::Settings(settings()),
         Settings "settings_empty" => EventBody::Settings(RoomSettings::default()),
         Erased "erased" => EventBody::Erased,
@@ -78,6 +78,7 @@ fn events_match_the_golden_files() {
     // Not among `bodies`, from which the golden block and fold are built.
     let custom = schema::wire::from_json(br#"{"loot":7}"#).ok();
     samples.push(("message_silent", EventBody::Message(Message { custom, ..Message::default() }.with_silent(true))));
+    samples.push(("member_previous", EventBody::Member { user: bob(), role: Some(Role::Moderator), members: 2, previous: Some(3) }));
     samples.push(("edit_silent", EventBody::Edit { target: 3, text: TEXT.into(), silent: true }));
     for (name, body) in &samples {
         files::check("event", name, &event(7, 4, body.clone()));

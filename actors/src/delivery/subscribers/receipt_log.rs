@@ -140,7 +140,7 @@ mod tests {
     fn counts_include_stored_receipts() {
         let mut log = ReceiptLog::loaded(&[message(5, 1), message(6, 2)], [mark(1, 6, 6), mark(3, 5, 6), mark(4, 0, 5)]);
         assert_eq!(counts(log.record([mark(4, 6, 6)], true)), Some(vec![(5, 2, 2), (6, 2, 3)]));
-        log.apply(&Event { body: EventBody::Member { user: user(3), role: None, members: 3 }, ..message(7, 3) });
+        log.apply(&Event { body: EventBody::Member { user: user(3), role: None, members: 3, previous: None }, ..message(7, 3) });
         assert_eq!(log.counts_of(user(2)), [ReadCount { seq: 6, read: 2, delivered: 2 }]);
     }
 }

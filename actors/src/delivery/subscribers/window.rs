@@ -331,7 +331,7 @@ mod tests {
         let mut room = Room::default();
         let message = room.post(1, "hello");
         let edit = room.add(1, EventBody::Edit { target: message, text: "hello again".into(), silent: false });
-        (0..2_000).for_each(|_| _ = room.add(2, EventBody::Member { user: user(2), role: None, members: 1 }));
+        (0..2_000).for_each(|_| _ = room.add(2, EventBody::Member { user: user(2), role: None, members: 1, previous: None }));
         let (messages, marks) = room.window.recent();
         assert_eq!((seqs(&messages), seqs(&marks)), (vec![message], vec![edit]));
         assert!(room.window.can_replay(room.head - 500, room.head));

@@ -21,7 +21,7 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
             }
         }
         EventBody::Settings(changed) => settings(event, changed, writes),
-        EventBody::Member { user, role, members } => {
+        EventBody::Member { user, role, members, .. } => {
             size(event, *members, writes);
             match role {
                 Some(role) => joined(event, *user, *role, writes),

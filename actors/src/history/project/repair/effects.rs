@@ -83,7 +83,7 @@ impl Effects {
     /// It must run last, because a removal leaves no stamp and so takes a seq that has no other effect.
     async fn read_members(&mut self, repair: Repair<'_>, scan: &Scan, stored: &[MemberRow], lost: &BTreeSet<u64>) -> Result<(), Error> {
         let room = repair.room;
-        let change = |user, role| EventBody::Member { user, role, members: stored.len() as u32 };
+        let change = |user, role| EventBody::Member { user, role, members: stored.len() as u32, previous: None };
         self.bodies.extend(stored.iter().map(|row| (row.seq, change(row.user, Some(row.role)))));
         let stored_users: BTreeSet<UserId> = stored.iter().map(|row| row.user).collect();
         let expected = scan.state.members();

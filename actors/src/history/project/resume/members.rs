@@ -33,7 +33,7 @@ pub async fn record_hidden_removals(repair: Repair<'_>, state: &State) -> Result
         let seq = probe(room.records, member, end.seq).await?;
         end = Position { seq, ordinal: end.ordinal, at: end.at + (seq - end.seq) };
         remaining -= 1;
-        let body = EventBody::Member { user: member.user, role: None, members: remaining };
+        let body = EventBody::Member { user: member.user, role: None, members: remaining, previous: None };
         let cmid = repair.placeholder_cmid(seq);
         let removal = Event { room: room.id, seq, ordinal: end.ordinal, at: end.at, user: UserId::SYSTEM, cmid, body };
         write_all(room.records, vec![Write::put(&HistoryRow(removal.clone()), seq)]).await?;
