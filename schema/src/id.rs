@@ -124,6 +124,7 @@ impl UserId {
 }
 
 impl Cmid {
+    const ERASURE_PREFIX: [u8; 6] = *b"erased";
     const IMPORT_PREFIX: [u8; 3] = *b"imp";
     const LINK_PREFIX: [u8; 6] = *b"bylink";
     const REDACTION_PREFIX: [u8; 6] = *b"redact";
@@ -140,6 +141,15 @@ impl Cmid {
 
     pub fn is_redaction(&self) -> bool {
         self.as_bytes().starts_with(&Self::REDACTION_PREFIX)
+    }
+
+    /// Marks the id of a reaction's removal as part of its author's erasure. The id remains when the event loses its body.
+    pub fn into_erasure(self) -> Self {
+        self.with_prefix(&Self::ERASURE_PREFIX)
+    }
+
+    pub fn is_erasure(&self) -> bool {
+        self.as_bytes().starts_with(&Self::ERASURE_PREFIX)
     }
 
     fn with_prefix(self, prefix: &[u8]) -> Self {

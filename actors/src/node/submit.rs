@@ -129,6 +129,10 @@ impl Node {
             responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
             return None;
         }
+        if is_client && order.cmid.is_erasure() {
+            responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for the erasure of accounts"), None);
+            return None;
+        }
         if let Err(why) = services.shed.check(Class::Send) {
             responder.refuse(why, Some(RETRY_NODE_MS));
             return None;

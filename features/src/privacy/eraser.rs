@@ -156,7 +156,7 @@ impl Eraser {
     /// Returns the removal, which repeats the reaction's text. An archived room refuses it, and keeps an emoji anonymously.
     async fn remove_reaction(&self, reaction: &Event, target: u64, emoji: &str) -> anyhow::Result<Option<Arc<Event>>> {
         let Event { user, room, .. } = *reaction;
-        let cmid = derive_cmid(&[b"erase reaction", user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]);
+        let cmid = derive_cmid(&[b"erase reaction", user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]).into_erasure();
         match self.host().submit(user, room, cmid, RoomCommand::React { target, emoji: emoji.to_owned(), on: false }).await {
             Ok(Committed { seq, ordinal, at, .. }) => {
                 let body = EventBody::React { target, emoji: emoji.to_owned(), on: false };
