@@ -160,7 +160,10 @@ impl Node {
                 None => vec![true; rooms.len()],
             };
             let matching: Vec<usize> = (0..batch.len()).filter(|index| matches[*index]).collect();
-            let reads: Vec<_> = matching.into_iter().map(|index| self.inbox_entry(user, batch[index], &query, counted, budgets.at(examined + index))).collect();
+            let reads: Vec<_> = matching
+                .into_iter()
+                .map(|index| self.inbox_entry(user, batch[index], &query, counted, budgets.at(examined + index)))
+                .collect();
             let mut entries = try_join_all(reads).await?.into_iter();
             for is_match in matches {
                 if page.len() < query.limit {
@@ -234,7 +237,11 @@ impl Node {
             if self.services.shed.check(Class::History).is_err() {
                 return;
             }
-            let counts: Vec<_> = batch.iter().enumerate().map(|(index, state)| self.reader().count_unread(user, state, Counted::All, budgets.at(start + index))).collect();
+            let counts: Vec<_> = batch
+                .iter()
+                .enumerate()
+                .map(|(index, state)| self.reader().count_unread(user, state, Counted::All, budgets.at(start + index)))
+                .collect();
             let counts = join_all(counts).await;
             for (state, unread) in batch.iter_mut().zip(counts) {
                 state.unread = unread.ok().and_then(Result::ok).map(|unread| unread.count);

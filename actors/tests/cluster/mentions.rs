@@ -94,7 +94,7 @@ async fn a_role_change_keeps_channel_mentions_and_a_new_join_does_not() {
     chat.execute(RoomCommand::Invite { user: newcomer }).await;
     let late = chat.post("<@channel>").await;
     for (user, seqs) in [(chat.reader, &[early, late][..]), (newcomer, &[late][..])] {
-        chat.execute(RoomCommand::SetRole { user, role: Role::Moderator }).await;
+        chat.execute(RoomCommand::Role { user, role: Role::Moderator }).await;
         chat.execute(RoomCommand::Invite { user }).await;
         chat.expect(user, seqs).await;
     }

@@ -65,7 +65,10 @@ impl Notifier {
 
         // Each node that saw a mention has scheduled this job.
         let lease = self.update(user, |current| {
-            if now_ms() < current.digest_lease || Watermark::digested(current) != Watermark::digested(&account) || current.email != account.email {
+            if now_ms() < current.digest_lease
+                || Watermark::digested(current) != Watermark::digested(&account)
+                || current.email != account.email
+            {
                 return Err(Error::new(ErrorCode::Busy, "another job is sending this digest"));
             }
             current.digest_lease = now_ms() + LEASE_MS;

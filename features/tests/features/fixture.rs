@@ -16,7 +16,7 @@ use uuid::Uuid;
 pub const DEADLINE: Duration = Duration::from_secs(120);
 pub const NEVER: Duration = Duration::from_secs(3_600);
 pub const SLOTS: u16 = 4;
-const AUTHOR: UserId = UserId::from_bytes([1; 16]);
+pub const AUTHOR: UserId = UserId::from_bytes([1; 16]);
 
 pub type Store = (Arc<dyn Journal>, Arc<dyn Records>);
 

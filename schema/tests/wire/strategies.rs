@@ -93,7 +93,12 @@ fn body() -> BoxedStrategy<EventBody> {
         (number(), option::of(text())).prop_map(|(target, reason)| EventBody::Delete { target, reason }),
         (number(), text(), any::<bool>()).prop_map(|(target, emoji, on)| EventBody::React { target, emoji, on }),
         (number(), any::<bool>()).prop_map(|(target, on)| EventBody::Pin { target, on }),
-        (user(), option::of(role()), small(), option::of(number())).prop_map(|(user, role, members, previous)| EventBody::Member { user, role, members, previous }),
+        (user(), option::of(role()), small(), option::of(number())).prop_map(|(user, role, members, previous)| EventBody::Member {
+            user,
+            role,
+            members,
+            previous
+        }),
         settings().prop_map(EventBody::Settings),
         access().prop_map(EventBody::AccessChanged),
         Just(EventBody::Erased),

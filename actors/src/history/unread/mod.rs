@@ -70,7 +70,13 @@ impl Default for ChunkCache {
 }
 
 impl Reader {
-    pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState, counted: Counted, budget: &ScanBudget) -> Result<Result<Unread, OverBudget>, Error> {
+    pub(crate) async fn count_unread(
+        &self,
+        user: UserId,
+        state: &RoomState,
+        counted: Counted,
+        budget: &ScanBudget,
+    ) -> Result<Result<Unread, OverBudget>, Error> {
         let room = state.room;
         let mut tally = Tally::new(user, state, counted);
         // Nearly all counts are short, and read only what they need.
