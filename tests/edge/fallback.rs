@@ -106,6 +106,22 @@ fn a_repeated_poll_returns_the_same_piece_and_a_large_frame_spans_several() {
 }
 
 #[test]
+fn a_poll_that_must_not_wait_gets_an_empty_piece() {
+    let (edge, _) = start(Limits::default());
+    let (waiting, waits) = mpsc::channel();
+    let forwarder = TestEdge::new();
+    forwarder.listener.set_fallback(Fallback::new(Forwarder { waiting }, &[7; 32], &Limits::default()));
+    let stream = Stream::open(edge.address, true);
+    let authorization = format!("Bearer {}", stream.secret);
+    for address in [edge.address, forwarder.address] {
+        let path = format!("/v1/stream/{}?wait=0", stream.id);
+        let mut response = request(address, "GET", &path, &[("Authorization", &authorization), ("Hubbub-Seq", "0")], b"");
+        assert_eq!((response.status, response.read().as_str()), (200, ""));
+    }
+    assert!(waits.try_recv().is_err());
+}
+
+#[test]
 fn an_id_without_its_secret_grants_nothing() {
     let (edge, _) = start(Limits::default());
     let (mut stream, _) = member(&edge, true);

@@ -159,6 +159,10 @@ impl Listener {
                 let lines = self.read_lines(body, if is_large { LARGE_BODY_BYTES_MAX } else { BODY_BYTES_MAX }).await?;
                 fallback.request(node, id, FallbackRequest::Send { seq, lines }).await
             }
+            // For a browser tab that must not hold one of the browser's few connections.
+            Method::GET if parameter(request.uri.query(), "wait=") == Some("0") => {
+                fallback.request(node, id, FallbackRequest::Poll { seq: seq? }).await
+            }
             Method::GET => {
                 let seq = seq?;
                 let waited = tokio::select! {
