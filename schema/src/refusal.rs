@@ -71,6 +71,17 @@ pub enum Reason {
     RecipientsAhead,
     DeviceRemoved,
     UpgradePending,
+    AccountDisabled,
+    SignUpClosed,
+    InvitationRequired,
+    PasswordsDisabled,
+    LinkNeedsAccount,
+    LinkAlreadyUsed,
+    IdentityUnknown,
+    IdentityTaken,
+    OnlySignInMethod,
+    OnlyAdministrator,
+    ProtectedRole,
 }
 
 impl Reason {
@@ -107,6 +118,17 @@ impl Reason {
         Self::RecipientsAhead,
         Self::DeviceRemoved,
         Self::UpgradePending,
+        Self::AccountDisabled,
+        Self::SignUpClosed,
+        Self::InvitationRequired,
+        Self::PasswordsDisabled,
+        Self::LinkNeedsAccount,
+        Self::LinkAlreadyUsed,
+        Self::IdentityUnknown,
+        Self::IdentityTaken,
+        Self::OnlySignInMethod,
+        Self::OnlyAdministrator,
+        Self::ProtectedRole,
     ];
 
     pub const fn code(self) -> ErrorCode {
@@ -156,7 +178,23 @@ impl Reason {
             Self::RecipientsAhead => "field `encrypted.recipients_at`: exceeds the room's head",
             Self::DeviceRemoved => "this device was removed from the account; sign in again",
             Self::UpgradePending => "this feature is unavailable until every node of the cluster is upgraded",
+            Self::AccountDisabled => "this account is disabled; contact an administrator",
+            Self::SignUpClosed => "sign-up is closed; ask an administrator for an account",
+            Self::InvitationRequired => "sign-up requires a valid invitation; ask for a new one",
+            Self::PasswordsDisabled => "password sign-in is disabled; use single sign-on",
+            Self::LinkNeedsAccount => "this link is for existing accounts only; ask an administrator for an account",
+            Self::LinkAlreadyUsed => "you have already used this link; ask for a new one to rejoin",
+            Self::IdentityUnknown => "no account is linked to this identity; contact an administrator",
+            Self::IdentityTaken => "this identity already belongs to another account",
+            Self::OnlySignInMethod => "this account has no other way to sign in",
+            Self::OnlyAdministrator => "you are the only administrator; make another user an administrator first",
+            Self::ProtectedRole => "this user's role protects them from moderation; change the role first",
         }
+    }
+
+    /// The message, followed by a moderator's own text if there is one.
+    pub fn message_with(self, text: &str) -> String {
+        if text.is_empty() { self.message().to_owned() } else { format!("{}: {text}", self.message()) }
     }
 
     pub fn message_with_wait(self, seconds: u64) -> String {

@@ -28,9 +28,12 @@ pub struct ImportArgs {
     /// Channel name, for JSON Lines; only a channel created by an earlier import is reused
     #[arg(long)]
     room: Option<String>,
-    /// Workspace name, instead of the one in the export; for JSON Lines the default is `imported`
+    /// Workspace name, instead of the one in the export, or the ID of an existing workspace; for JSON Lines the default is `imported`
     #[arg(long)]
     workspace: Option<String>,
+    /// Create the workspace even if another one has its name
+    #[arg(long)]
+    new_workspace: bool,
     /// Existing user who owns the workspace; by default the placeholder `importer`
     #[arg(long, value_name = "USERNAME")]
     owner: Option<String>,
@@ -57,9 +60,9 @@ pub struct ImportArgs {
 }
 
 pub async fn run(args: ImportArgs, config: &Config, json: bool) -> anyhow::Result<()> {
-    let ImportArgs { file, room, workspace, owner, map, dry_run, fetch_files, private, public, skip_bad, actions } = args;
+    let ImportArgs { file, room, workspace, new_workspace, owner, map, dry_run, fetch_files, private, public, skip_bad, actions } = args;
     let Some(file) = file else { return actions.run(config, json).await };
-    let options = Options { workspace, room, owner, map: map.join("\n"), dry_run, fetch_files, private, public, skip_bad };
+    let options = Options { workspace, new_workspace, room, owner, map: map.join("\n"), dry_run, fetch_files, private, public, skip_bad };
     let path = file.canonicalize().with_context(|| format!("cannot read {}", file.display()))?;
     ensure!(path.is_file() || path.is_dir(), "cannot read {}: not a file or folder", file.display());
     let connection = AdminConnection::open_for_transfers(config, DataPolicy::CreateIfMissing).await?;

@@ -12,7 +12,7 @@ use crate::admin::transfer::TransferCommand;
 use crate::config::Config;
 
 #[derive(Args)]
-#[command(group(ArgGroup::new("action").conflicts_with_all(["room", "workspace", "owner", "map", "dry_run", "fetch_files", "private", "public", "skip_bad"])))]
+#[command(group(ArgGroup::new("action").conflicts_with_all(["room", "workspace", "new_workspace", "owner", "map", "dry_run", "fetch_files", "private", "public", "skip_bad"])))]
 pub struct Actions {
     /// List the imports that are running on any node
     #[arg(long, group = "action")]

@@ -128,13 +128,29 @@ async fn accepting_again_completes_a_join_but_does_not_undo_a_removal() {
 }
 
 #[tokio::test]
-async fn an_existing_member_keeps_their_role_and_consumes_no_use() {
+async fn an_existing_member_gains_the_role_and_channels_once() {
     let team = Team::new(SignUpPolicy::Open).await;
-    let guest = team.member("gus", "guest").await;
-    let code = team.link(&team.owner, json!({ "role": "moderator", "channels": [team.general] })).await;
-    assert_eq!(team.accept(&guest, &code).await.json()["channels"], json!([]));
-    assert_eq!(team.role(team.workspace, guest.id).await, Some(Role::Guest));
+    let (member, private) = (team.member("meg", "member").await, team.private_channel().await);
+    let code = team.link(&team.owner, json!({ "role": "moderator", "channels": [private] })).await;
+    assert_eq!(team.accept(&member, &code).await.json()["channels"], json!([private]));
+    assert_eq!(team.role(team.workspace, member.id).await, Some(Role::Moderator));
+    team.change_member("PUT", &member, json!({ "role": "member" })).await;
+    assert_eq!(team.accept(&member, &code).await.status, 200);
+    assert_eq!(team.role(team.workspace, member.id).await, Some(Role::Member));
+    assert_eq!(team.list().await[0]["uses"], 1);
+}
+
+#[tokio::test]
+async fn a_link_never_lowers_a_role_and_counts_a_use_only_if_it_adds_something() {
+    let team = Team::new(SignUpPolicy::Open).await;
+    let moderator = team.member("mo", "moderator").await;
+    assert_eq!(team.accept(&moderator, &team.link(&team.owner, json!({ "role": "guest" })).await).await.status, 200);
     assert_eq!(team.list().await[0]["uses"], 0);
+    let code = team.link(&team.owner, json!({ "role": "guest", "channels": [team.general] })).await;
+    assert_eq!(team.accept(&moderator, &code).await.json()["channels"], json!([team.general]));
+    assert_eq!(team.role(team.workspace, moderator.id).await, Some(Role::Moderator));
+    team.change_member("DELETE", &moderator, json!({})).await;
+    assert_eq!(team.accept(&moderator, &code).await.code(), "forbidden");
 }
 
 #[tokio::test]

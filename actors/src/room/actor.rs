@@ -286,6 +286,9 @@ impl State {
         let mut context =
             ReviewContext { source: source.as_deref(), policy: policy.as_deref(), budget: &budget, uptime_us, apply: &mut apply };
         inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut context, &mut effects));
+        let join_markers = core.take_join_markers();
+        // Sent ahead of the join, so that the member's devices never see the history as unread.
+        self.ctx.sessions.send_join_markers(self.room, &join_markers);
         for effect in effects {
             match effect {
                 Effect::Learn { token, need } => self.fetch_fact(myself, token, need),
@@ -313,6 +316,8 @@ impl State {
                 Effect::Show(events) => self.ctx.publish_with_responses(self.room, &events, std::mem::take(&mut responses)),
             }
         }
+        // A session saves only the markers of rooms that it has.
+        self.ctx.sessions.send_join_markers(self.room, &join_markers);
         debug_assert!(self.pending.is_empty() || !self.core.as_ref().is_some_and(Core::is_idle), "a request gets no response");
         self.ctx.subscribers.respond(responses);
         // These callers may read the room immediately, so they get their responses only after the broadcast.

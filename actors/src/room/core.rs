@@ -11,12 +11,13 @@ use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::level::FeatureLevel;
-use schema::peer::RoomSnapshot;
+use schema::peer::{ReadMarker, RoomSnapshot};
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
 use self::undecided::UndecidedRequest;
 use super::budget::{self, Cost, Meter};
 use super::exactly_once::{self, Lookup};
+use super::join_markers::JoinMarkers;
 use super::policy::{Candidate, DENIED, Policy, ReviewContext, Ruling};
 use super::references;
 use super::rules::{self, Rules, Verdict};
@@ -145,6 +146,7 @@ pub struct Core {
     access_seq: u64,
     /// Present once a viewer has sent something under a budget.
     meter: Option<Box<Meter>>,
+    join_markers: JoinMarkers,
 }
 
 impl Core {
@@ -160,6 +162,7 @@ impl Core {
             undecided_by_token: HashMap::new(),
             is_clustered: false,
             meter: None,
+            join_markers: JoinMarkers::default(),
         }
     }
     /// Makes the core [confirm its ownership](Need::Ours) before each permanent rejection.
@@ -187,6 +190,10 @@ impl Core {
     /// The applied state for the room's next owner, if it can be handed over.
     pub fn snapshot(&self) -> Option<RoomSnapshot> {
         self.state.snapshot_at(self.applied)
+    }
+    /// The first read markers of the members whose joins have been applied since the last call.
+    pub(super) fn take_join_markers(&mut self) -> Vec<(UserId, ReadMarker)> {
+        self.join_markers.take_through(self.applied)
     }
 
     pub fn handle(&mut self, input: Input, now_ms: u64, effects: &mut Vec<Effect>) {
@@ -299,6 +306,7 @@ impl Core {
                     meter.charge(event.user, cost, context.uptime_us);
                 }
                 self.assert_is_next(&event);
+                self.join_markers.record(&self.state, &event);
                 self.state.push_event(event.clone(), self.applied);
                 effects.push(Effect::Submit(event));
                 self.respond_at(seq, &undecided, outcome, effects);

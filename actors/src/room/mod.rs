@@ -16,6 +16,7 @@ mod encryption;
 mod exactly_once;
 pub mod facts;
 pub(crate) mod forward;
+mod join_markers;
 pub mod load;
 mod lookups;
 mod members;

@@ -270,7 +270,9 @@ impl Core {
                         self.publish_read(None, room, ReadChange { rose: true, ..change }, effects);
                     }
                     Some(_) if seq > 0 => effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) }),
-                    _ => {}
+                    Some(_) => {}
+                    // A new member's marker precedes the membership.
+                    None => self.rooms.load_marker(room, ReadMarker { seq, ordinal, delivered }),
                 }
                 if self.rooms.deliver(room, delivered) {
                     effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });

@@ -69,6 +69,15 @@ impl Sessions {
         self.send_to_session(user, SessionMessage::Event(input));
         true
     }
+    /// Sends the markers of a room's new members, and retains them in case a session moves before it has saved its marker.
+    pub(crate) fn send_join_markers(&self, room: RoomId, markers: &[(UserId, ReadMarker)]) {
+        for &(user, marker) in markers {
+            if self.peers.is_clustered() {
+                self.peers.record_marker(user, room, marker);
+            }
+            self.send_marker(user, room, marker, true);
+        }
+    }
     /// Like `send_marker` for a marker that came over REST, but leaves the session passive if it can.
     pub(crate) fn send_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker, clears_flag: bool) {
         if !self.handle_passively(user, &Input::Read { connection: None, id: 0, room, seq: marker.seq, ordinal: marker.ordinal }) {

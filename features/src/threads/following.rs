@@ -47,6 +47,15 @@ impl Threads {
 
     /// Replies from before this call count as read.
     pub async fn follow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), Error> {
+        self.follow_from(user, room, root, None).await
+    }
+
+    /// Makes the replies after the seq `read` unread, and follows the thread, so that the user's list shows them.
+    pub async fn mark_unread(&self, user: UserId, room: RoomId, root: u64, read: u64) -> Result<(), Error> {
+        self.follow_from(user, room, root, Some(read)).await
+    }
+
+    async fn follow_from(&self, user: UserId, room: RoomId, root: u64, read: Option<u64>) -> Result<(), Error> {
         let head = self.head_for(user, room, root).await?;
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
         if thread.posted == 0 && current::visible(&self.host, user, &[(room, root)]).await?.is_empty() {
@@ -57,7 +66,13 @@ impl Threads {
             return Err(Error::new(ErrorCode::TooLong, format!("a thread can have at most {FOLLOWERS_MAX} followers")));
         }
         let marker = ThreadMarker { room, root, last: thread.last_seq.max(root), read: head };
-        list::change(&self.host, user, |threads| markers::move_to_top(threads, marker, 0)).await?;
+        list::change(&self.host, user, |threads| {
+            markers::move_to_top(threads, marker, 0);
+            if let Some(read) = read {
+                markers::mark_unread(threads, room, root, read.min(head));
+            }
+        })
+        .await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }

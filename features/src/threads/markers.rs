@@ -46,6 +46,13 @@ pub fn mark_read(markers: &mut Vec<ThreadMarker>, room: RoomId, root: u64, read:
     markers.insert(index, ThreadMarker { room, root, last: 0, read });
 }
 
+/// Sets the marker of a listed thread, even to a lower seq.
+pub fn mark_unread(markers: &mut [ThreadMarker], room: RoomId, root: u64, read: u64) {
+    if let Some(index) = position(markers, room, root) {
+        markers[index].read = read;
+    }
+}
+
 /// Keeps the read position.
 pub fn unfollow(markers: &mut Vec<ThreadMarker>, room: RoomId, root: u64) {
     if let Some(index) = position(markers, room, root) {

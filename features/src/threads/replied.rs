@@ -34,12 +34,13 @@ impl Change {
         if self.before.posted == 0 { Some(self.before.root) } else { first.origin().map(|_| self.before.last_seq) }
     }
 
-    /// The users whom the replies involve, each with the seq as of which they follow.
-    fn involved(&self, events: &Events) -> Vec<(UserId, u64)> {
+    /// The users whom the replies involve, each with the seq as of which they follow. Replies involve both users of a direct room.
+    fn involved(&self, events: &Events, pair: Option<(UserId, UserId)>) -> Vec<(UserId, u64)> {
         let mentioned = self.replies.iter().filter_map(|reply| Mentions::of(reply)).flat_map(|mentions| mentions.users);
         let root = events.get(&self.before.root).filter(|root| self.before.posted == 0 && root.body.is_message());
         let authors = self.replies.iter().map(|reply| (reply.user, reply.seq));
-        mentioned.chain(root.map(|root| root.user)).map(|user| (user, 0)).chain(authors).collect()
+        let pair = pair.filter(|_| !self.replies.is_empty()).into_iter().flat_map(|(one, other)| [one, other]);
+        mentioned.chain(root.map(|root| root.user)).chain(pair).map(|user| (user, 0)).chain(authors).collect()
     }
 
     /// The seq up to which the replies count as read because they are imported. 0 if they follow a live reply, which may be unread.
@@ -68,7 +69,8 @@ pub(super) async fn update_followers(host: &Host, room: RoomId, changes: &[Chang
     let events = events_at(host, room, needed).await?;
     let empty: Vec<ThreadFollowersRow> = changes.iter().map(|change| rows::followers(room, change.before.root)).collect();
     let stored = rows::load_all(host, empty).await?;
-    let involved: Vec<Vec<(UserId, u64)>> = changes.iter().map(|change| change.involved(&events)).collect();
+    let pair = if room.is_direct() { host.cached_room(room).await?.and_then(|view| view.pair) } else { None };
+    let involved: Vec<Vec<(UserId, u64)>> = changes.iter().map(|change| change.involved(&events, pair)).collect();
     let mut users: BTreeSet<UserId> = involved.iter().flatten().map(|(user, _)| *user).collect();
     users.extend(stored.iter().flat_map(|row| &row.following));
     // Viewers can reply but cannot follow. Listing them would fill the row, and erasure would not find them there.

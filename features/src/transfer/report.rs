@@ -14,7 +14,11 @@ const EXCERPT_BYTES_MAX: usize = 200;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
+    /// A name, or the ID of an existing workspace to import into.
     pub workspace: Option<String>,
+    /// Creates the workspace even if another one has its name.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub new_workspace: bool,
     pub room: Option<String>,
     /// A username.
     pub owner: Option<String>,
@@ -38,6 +42,9 @@ pub struct Report {
     pub id: String,
     pub done: bool,
     pub error: Option<String>,
+    /// If the import stopped because its workspace's name is in use: the workspaces that have the name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub same_name: Vec<ExistingWorkspace>,
     pub format: String,
     pub percent: u64,
     /// The last room.
@@ -75,6 +82,13 @@ pub struct AuthorReport {
     pub username: Option<String>,
     /// Whether the account is a placeholder that nobody has claimed.
     pub placeholder: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ExistingWorkspace {
+    pub id: RoomId,
+    pub name: String,
+    pub members: u32,
 }
 
 impl Report {

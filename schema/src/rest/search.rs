@@ -24,6 +24,9 @@ request_bodies! {
     ReadThread {
         /// The last reply that was read.
         seq: u64,
+        /// Makes the replies after `seq` unread again, and follows the thread. Otherwise the marker only rises.
+        #[serde(default)]
+        unread: bool,
     }
 }
 

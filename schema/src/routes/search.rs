@@ -46,8 +46,8 @@ macro_rules! with_search_routes {
             operation("unfollowThread", "threads", Rate::Event, Access::User, "Unfollow a thread")
             .errors(&[NotFound]);
         put "/v1/rooms/{room}/threads/{seq}/read" => search::threads::read,
-            operation("readThread", "threads", Rate::Write, Access::Delegated(Action::Read), "Advance a thread's read marker")
-            .request::<ReadThread>().errors(&[NotFound]);
+            operation("readThread", "threads", Rate::Write, Access::Delegated(Action::Read), "Move a thread's read marker")
+            .request::<ReadThread>().errors(&[NotFound, TooLong]);
         get "/v1/rooms/{room}/threads/{seq}/receipts" => search::threads::receipts,
             operation("threadReceipts", "threads", Rate::Read, Access::Room(Action::Read), "List who has read a thread")
             .query(&[CURSOR, LIMIT]).response::<ThreadReceipts>().errors(&[NotFound]);

@@ -15,7 +15,8 @@ macro_rules! with_transfer_routes {
             operation("importHistory", "transfer", Rate::Admin, Access::Admin, "Import an export file")
                 .sensitive().raw().audited().errors(&[Forbidden, TooLong, ReadOnly])
                 .query(&[
-                    optional("workspace", "string", "Workspace name, instead of the one in the export."),
+                    optional("workspace", "string", "Workspace name, instead of the one in the export, or the ID of an existing workspace."),
+                    optional("new_workspace", "boolean", "Create the workspace even if another one has its name."),
                     optional("room", "string", "Channel name, for JSON Lines."),
                     optional("owner", "string", "Username of the workspace's owner. By default, the caller."),
                     optional("map", "string", "`author=username` pairs, one per line."),

@@ -4,17 +4,17 @@
 use features::platform::SERVER;
 use features::tenants::Tenants;
 use features::webhooks::AccountChange;
-use schema::UserId;
 use schema::future::boxed;
-use schema::record::{DisabledAccount, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
+use schema::record::{DisabledAccount, DisabledCause, Extended, Grant, LastDisabled, ModerationItem, ModerationRow};
 use schema::refusal::Reason;
 use schema::rest::{Sanction, SanctionKind};
+use schema::{ErrorCode, UserId};
 use store::records::decode;
 use store::{Expect, Range, RecordsExt};
 
-use super::{Auth, Error};
+use super::{Auth, Delegation, Error};
 
-pub(super) const DISABLED: Error = Error::Forbidden("this account is disabled; contact an administrator");
+pub(super) const DISABLED: Error = Error::Forbidden(Reason::AccountDisabled.message());
 
 type Row = Extended<DisabledAccount, DisabledCause>;
 
@@ -76,10 +76,28 @@ impl Auth {
     }
 
     pub async fn is_banned(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.server_ban(user).await?.is_some())
+    }
+
+    async fn server_ban(&self, user: UserId) -> Result<Option<Sanction>, Error> {
         let key = ModerationRow::sanction_key(SERVER, user, None);
         let row = self.records().fetch::<ModerationRow>(key).await?;
-        // A lifted ban has an end time.
-        Ok(matches!(row.map(|(row, _)| row.item), Some(ModerationItem::Sanction(Sanction { kind: SanctionKind::Ban, until: None, .. }))))
+        Ok(match row.map(|(row, _)| row.item) {
+            // A lifted ban has an end time.
+            Some(ModerationItem::Sanction(ban @ Sanction { kind: SanctionKind::Ban, until: None, .. })) => Some(ban),
+            _ => None,
+        })
+    }
+
+    /// The grant for a user who has just proved their identity. Only they learn the moderator's reason for a ban.
+    pub(super) async fn sign_in_grant(&self, user: UserId) -> Result<Grant, Error> {
+        let grant = self.new_grant(user, Delegation::NONE).await;
+        if grant.as_ref().err() == Some(&DISABLED)
+            && let Some(ban) = self.server_ban(user).await?
+        {
+            return Err(Error::Refused(ErrorCode::Forbidden, Reason::Banned.message_with(&ban.reason)));
+        }
+        grant
     }
 
     /// Signs the devices out last, so that a concurrent sign-in finds the account disabled when it checks again.

@@ -4,6 +4,7 @@ use features::personal::{BoxFuture, RoomData};
 use features::platform::credentials::code_grant;
 use features::platform::rows;
 use schema::record::{Basis, Ceiling, Grant, Granted, InviteLink, Issuer, Record};
+use schema::refusal::Reason;
 use schema::rest::{CreateWorkspaceInvite, SignUp, SignUpMode};
 use schema::{InviteId, Role, RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt};
@@ -119,6 +120,16 @@ impl Auth {
         self.update(link.key(), add_user).await.map(drop)
     }
 
+    /// Returns the use of a user who was refused. Errors: `NotFound` if the link is revoked.
+    pub async fn release_link(&self, link: &InviteLink, user: UserId) -> Result<(), Error> {
+        let remove_user = |stored: Option<Granted<InviteLink>>| {
+            let mut link = stored.ok_or(Error::NotFound)?;
+            link.record.used_by.retain(|other| *other != user);
+            Ok(link)
+        };
+        self.update(link.key(), remove_user).await.map(drop)
+    }
+
     /// Any user can create a workspace, so where sign-up is by invitation only an administrator's link creates accounts.
     pub async fn link_allows_signup(&self, link: &InviteLink) -> Result<bool, Error> {
         match self.signup_mode().await? {
@@ -132,7 +143,7 @@ impl Auth {
     pub async fn sign_up_by_link(&self, link: &InviteLink, request: SignUp, origin: Origin) -> Result<SignedIn, Error> {
         self.check_passwords_allowed()?;
         if !self.link_allows_signup(link).await? {
-            return Err(Error::Forbidden("this link is for existing accounts only; ask an administrator for an account"));
+            return Err(Error::Forbidden(Reason::LinkNeedsAccount.message()));
         }
         self.count(self.0.sign_ups, &address_key(origin.address)).await?;
         let id = UserId(Uuid::now_v7());
@@ -140,12 +151,7 @@ impl Auth {
         let new = NewUser { name: request.name, display: request.display, password: request.password, admin: false };
         let added = self.add_signed_up_user(new, || id).await;
         if added.is_err() && self.user(id).await?.is_none() {
-            self.update(link.key(), |stored: Option<Granted<InviteLink>>| {
-                let mut link = stored.ok_or(Error::NotFound)?;
-                link.record.used_by.retain(|user| *user != id);
-                Ok(link)
-            })
-            .await?;
+            self.release_link(link, id).await?;
         }
         self.start_login(added?.id, origin).await
     }

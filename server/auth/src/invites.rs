@@ -5,6 +5,7 @@
 use features::platform::credentials::code_grant;
 use features::platform::rows;
 use schema::record::{Basis, Granted, Invite, Issuer};
+use schema::refusal::Reason;
 use schema::{InviteId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
@@ -16,7 +17,7 @@ const USES_MAX: u32 = 1_000;
 const DAYS_MAX: u32 = 365;
 pub(super) const DAY_MS: u64 = 24 * 3600 * 1000;
 const PREFIX: &str = "hi_";
-const REFUSED: Error = Error::Forbidden("sign-up requires a valid invitation; ask for a new one");
+const REFUSED: Error = Error::Forbidden(Reason::InvitationRequired.message());
 
 impl Auth {
     /// `by` is an administrator, or `None` for an operator. Errors: `Rule`.

@@ -11,7 +11,7 @@ use store::{Expect, Put, RecordsExt};
 
 use super::metrics::metrics;
 use super::password::is_bcrypt;
-use super::{Auth, Delegation, Error, Identity, Origin, SignedIn, name, unicode};
+use super::{Auth, Error, Identity, Origin, SignedIn, name, unicode};
 
 impl Auth {
     /// Errors: `WrongPassword`, `Limited`, `Busy`.
@@ -72,7 +72,7 @@ impl Auth {
     async fn log_in_counted(&self, name: &str, password: &str, code: Option<&str>, origin: Origin) -> Result<SignedIn, Error> {
         let (user, version) = self.check_credentials(name, password).await?;
         // This also refuses a disabled account, before a code is spent.
-        let grant = self.new_grant(user, Delegation::NONE).await?;
+        let grant = self.sign_in_grant(user).await?;
         self.check_enrolled(user).await?;
         self.check_second_factor(user, code).await?;
         let signed_in = self.start_login_with(grant, user, origin, false).await?;

@@ -2,6 +2,7 @@
 
 use schema::UserId;
 use schema::record::Username;
+use schema::refusal::Reason;
 use schema::rest::SingleSignOn;
 
 use super::{Auth, Error};
@@ -25,7 +26,7 @@ impl Auth {
 
     pub(super) fn check_passwords_allowed(&self) -> Result<(), Error> {
         if self.sso().is_some_and(|sso| sso.only) {
-            return Err(Error::Forbidden("password sign-in is disabled; use single sign-on"));
+            return Err(Error::Forbidden(Reason::PasswordsDisabled.message()));
         }
         Ok(())
     }

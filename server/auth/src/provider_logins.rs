@@ -5,12 +5,12 @@ use schema::UserId;
 use schema::future::boxed;
 use schema::record::{Ceiling, Grant, Issuer, Login};
 
-use super::{Auth, Delegation, Error, Origin, SignedIn};
+use super::{Auth, Error, Origin, SignedIn};
 
 impl Auth {
     /// Like `start_login`, for a user whose proof was a sign-in at a provider.
     pub async fn start_provider_login(&self, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
-        boxed(async move { self.start_login_with(self.new_grant(user, Delegation::NONE).await?, user, origin, true).await }).await
+        boxed(async move { self.start_login_with(self.sign_in_grant(user).await?, user, origin, true).await }).await
     }
 
     /// A login from before feature level 5 does not say. It counts as a provider's if the account can sign in only at a provider.

@@ -6,6 +6,7 @@
 use schema::UserId;
 use schema::future::boxed;
 use schema::record::{Credential, Grant, User};
+use schema::refusal::Reason;
 use schema::rest::SignUpMode;
 use store::Expect;
 use uuid::Uuid;
@@ -44,7 +45,7 @@ impl Auth {
         }
         let mode = self.signup_mode().await?;
         if mode == SignUpMode::Closed {
-            return Err(Error::Forbidden("sign-up is closed; ask an administrator for an account"));
+            return Err(Error::Forbidden(Reason::SignUpClosed.message()));
         }
         self.count(self.0.sign_ups, &address_key(origin.address)).await?;
         let used = match mode {

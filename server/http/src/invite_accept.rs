@@ -6,13 +6,13 @@
 use axum::Json;
 use axum::extract::State;
 use features::Host;
-use features::moderation::{Blocks, waive_request};
+use features::moderation::{Blocks, Moderation, waive_request};
 use hubbub_auth::{self as auth, Origin, SignedIn};
 use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::record::InviteLink;
 use schema::refusal::{Reason, RequestError};
-use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
+use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SanctionKind, SignUp};
 use schema::{ErrorCode, Role, RoomId, UserId};
 
 use super::invite_links::retain_if_authorized;
@@ -38,14 +38,16 @@ pub(crate) async fn preview(State(http): State<Http>, Body(body): Body<InviteCod
 
 pub async fn accept(State(http): State<Http>, Caller(who): Caller, Body(body): Body<InviteCode>) -> Result<Json<AcceptedInvite>, Problem> {
     let (link, _) = resolve(&http, &body.code).await?;
-    if link.used_by.contains(&who.user) || !is_member(&http, link.workspace, who.user).await? {
-        if let Ok(blocks) = http.service::<Blocks>()
-            && blocks.has_blocked(who.user, link.created_by).await?
-        {
-            return Err(RequestError::from(Reason::BlockedLinkCreator).into());
-        }
+    let is_retry = link.used_by.contains(&who.user);
+    if is_retry || grants_more(&http, &link, who.user).await? {
+        check_restrictions(&http, &link, who.user).await?;
         http.0.auth.use_link(&link, who.user).await.map_err(link_problem)?;
-        join(&http, &link, who.user).await?;
+        if let Err(problem) = join(&http, &link, who.user).await {
+            if !is_retry && !problem.code.is_temporary() {
+                http.0.auth.release_link(&link, who.user).await.map_err(link_problem)?;
+            }
+            return Err(problem);
+        }
     }
     let mut channels = Vec::new();
     for channel in link.channels {
@@ -54,6 +56,35 @@ pub async fn accept(State(http): State<Http>, Caller(who): Caller, Body(body): B
         }
     }
     Ok(Json(AcceptedInvite { workspace: link.workspace, channels }))
+}
+
+/// Whether the link gives the user a higher role or another channel. Otherwise accepting it counts no use.
+async fn grants_more(http: &Http, link: &InviteLink, user: UserId) -> Result<bool, Problem> {
+    if http.0.node.role(link.workspace, user).await? < Some(link.role) {
+        return Ok(true);
+    }
+    for channel in &link.channels {
+        if !is_member(http, *channel, user).await? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The workspace would refuse a banned user too, but would not tell them the moderator's reason.
+async fn check_restrictions(http: &Http, link: &InviteLink, user: UserId) -> Result<(), Problem> {
+    if let Ok(blocks) = http.service::<Blocks>()
+        && blocks.has_blocked(user, link.created_by).await?
+    {
+        return Err(Reason::BlockedLinkCreator.into());
+    }
+    if let Some(moderation) = http.enabled::<Moderation>()
+        && let Some(sanction) = moderation.settings.sanction(link.workspace, None, user).await?
+        && sanction.kind == SanctionKind::Ban
+    {
+        return Err(RequestError::forbidden(Reason::Banned, Reason::Banned.message_with(&sanction.reason)).into());
+    }
+    Ok(())
 }
 
 /// Creates an account with the link in `request.invite` and adds it to the workspace.
@@ -96,9 +127,12 @@ async fn join(http: &Http, link: &InviteLink, user: UserId) -> Result<(), Proble
     waive_request(&Host::new(http.0.node.clone()), user, link.workspace).await?;
     add_member(http, link, link.workspace, user, link.role).await?;
     if !is_member(http, link.workspace, user).await? {
-        return Err(Problem::new(ErrorCode::Forbidden, "you have already used this link; ask for a new one to rejoin"));
+        return Err(Problem::from(Reason::LinkAlreadyUsed));
     }
     for channel in &link.channels {
+        if is_member(http, *channel, user).await? {
+            continue;
+        }
         // A channel that has since been archived, deleted or closed to the creator is skipped.
         if let Err(problem) = add_member(http, link, *channel, user, link.role.min(Role::Member)).await
             && problem.code.is_temporary()
@@ -109,19 +143,28 @@ async fn join(http: &Http, link: &InviteLink, user: UserId) -> Result<(), Proble
     Ok(())
 }
 
+/// Never lowers a role. It commits an event for an existing member too, so that the link cannot bring them back after a removal.
 async fn add_member(http: &Http, link: &InviteLink, room: RoomId, user: UserId, role: Role) -> Result<(), Problem> {
-    if is_member(http, room, user).await? {
-        return Ok(());
-    }
-    let act = if role == Role::Member { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
     let host = Host::new(http.0.node.clone());
     let creator = link.created_by;
-    let mut cmid = Key::internal(format!("invite {} {user}", link.id)).cmid(creator, room, None);
     // Release 0.2.0 used the unmarked id, and a second id for the same join would undo a removal.
-    if !host.has_committed(creator, room, cmid).await? {
-        cmid = cmid.into_link_join();
+    let unmarked = Key::internal(format!("invite {} {user}", link.id)).cmid(creator, room, None);
+    let cmid = unmarked.into_link_join();
+    if host.has_committed(creator, room, unmarked).await? {
+        return Ok(());
     }
-    host.submit(creator, room, cmid, act).await.map(drop).map_err(|rejected| rejected.0.into())
+    let current = http.0.node.role(room, user).await?;
+    if current.is_some() && host.has_committed(creator, room, cmid).await? {
+        return Ok(());
+    }
+    // An invitation makes a newcomer a member, and leaves any existing role unchanged.
+    let is_invitation = current.map_or(role == Role::Member, |current| current >= role);
+    let command = if is_invitation { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
+    match host.submit(creator, room, cmid, command).await {
+        // The link was used before, when the user had another role.
+        Err(rejected) if rejected.0.code == ErrorCode::IdConflict => Ok(()),
+        result => result.map(drop).map_err(|rejected| rejected.0.into()),
+    }
 }
 
 async fn is_member(http: &Http, room: RoomId, user: UserId) -> Result<bool, Problem> {

@@ -91,6 +91,12 @@ impl From<RequestError> for Problem {
     }
 }
 
+impl From<Reason> for Problem {
+    fn from(reason: Reason) -> Self {
+        RequestError::from(reason).into()
+    }
+}
+
 impl From<Refusal> for Problem {
     fn from(refusal: Refusal) -> Self {
         RequestError::from(refusal).into()

@@ -18,6 +18,7 @@ mod rooms;
 mod run;
 mod slack_links;
 pub(crate) mod target;
+mod workspace_choice;
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -8,6 +8,7 @@ use schema::{Role, RoomId, RoomKind, RoomSettings, UserId};
 use super::ids;
 use super::run::Run;
 use super::target::Target;
+use super::workspace_choice::workspace_id;
 use crate::transfer::model::Room;
 
 impl Run<'_> {
@@ -15,11 +16,14 @@ impl Run<'_> {
         if let Some(name) = &self.options.workspace {
             (room.key, room.name) = (name.clone(), name.clone());
         }
-        let id = ids::workspace(&room.key);
+        let id = workspace_id(&self.cx.host, self.options, &room.key).await?;
         let mut workspace = match self.workspace.take() {
             Some(open) if open.id == id => open,
             _ => Target::open(self.cx, id, self.options.dry_run).await?,
         };
+        if workspace.members.is_empty() {
+            self.check_workspace_name(id, &label(&room.name, NAME_CHARS_MAX)).await?;
+        }
         self.authors.workspace.clone_from(&room.key);
         let members = self.members_of(&room).await?;
         if workspace.members.is_empty() {

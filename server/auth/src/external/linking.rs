@@ -65,7 +65,7 @@ impl Auth {
         self.change_identities(user, list).await?;
         if self.claim_identity(identity, user).await? != user {
             self.unlist_identity(user, identity).await?;
-            return Err(Error::Forbidden("this identity already belongs to another account"));
+            return Err(Error::Forbidden(Reason::IdentityTaken.message()));
         }
         self.notify_change(user, CredentialChangeKind::IdentityLinked, None).await;
         Ok(())

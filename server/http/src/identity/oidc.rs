@@ -10,6 +10,7 @@ use axum::response::Response;
 use hubbub_auth::Origin;
 use hubbub_auth::issuer::{OidcProviders, Vouched};
 use schema::record::Ceiling;
+use schema::refusal::Reason;
 use schema::rest::{FinishOidc, LinkedIdentity, OidcFlow, OidcGrant, Reauthentication, SignInProviders, StartOidc, StartOidcLink};
 use schema::{ErrorCode, UserId};
 use serde::Deserialize;
@@ -58,7 +59,7 @@ pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Bo
         None => match Box::pin(super::claim::with_address(&http, &provider.describe().issuer, &vouched)).await? {
             Some(user) => user,
             None if provider.creates_users() => super::upsert(&http, &vouched).await?.id,
-            None => return Err(Problem::new(ErrorCode::Forbidden, "no account is linked to this identity; contact an administrator")),
+            None => return Err(Problem::from(Reason::IdentityUnknown)),
         },
     };
     sign_in(&http, &client, origin, user, &vouched).await
@@ -117,7 +118,7 @@ pub async fn unlink(
     let is_other = |identity: &LinkedIdentity| !provider.is_issuer(&identity.issuer) && providers.named(Some(&identity.issuer)).is_ok();
     let states = http.0.auth.identity_states(who.user).await?;
     if !security.password && !states.iter().any(|state| state.can_sign_in && is_other(&state.identity)) {
-        return Err(Problem::new(ErrorCode::Forbidden, "this account has no other way to sign in"));
+        return Err(Problem::from(Reason::OnlySignInMethod));
     }
     if !security.password {
         http.0.auth.require_ceiling(who, Ceiling::Full).await?;

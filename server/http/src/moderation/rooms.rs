@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use features::moderation::Moderation;
 use features::tenants::Tenants;
 use schema::authz::Action;
-use schema::rest::{BulkDelete, BulkDeleted, FullPostingStatus, PostingLimits};
+use schema::rest::{BulkDelete, BulkDeleted, FullPostingStatus, PostingLimits, Sanction, SanctionKind};
 use schema::{ErrorCode, RoomId};
 
 use super::access::Moderator;
@@ -26,12 +26,19 @@ pub async fn posting(
     if http.service::<Tenants>()?.hides(who.user, room).await? {
         return Err(ErrorCode::NotFound.into());
     }
-    // The policy decides for viewers, rather than `Action::View`, so that a banned viewer can read the reason.
-    if node.authorize(who.user, room, Action::Read).await.is_err() && !node.reader().access(room).await.map_err(code_of)?.admits_signed_in()
+    let status = moderation.settings.posting_status(room, who.user).await?;
+    // A ban removes the user, who must still be able to read its reason. A workspace's ban does not reveal its channels.
+    let is_banned_here = match &status.sanction {
+        Some(Sanction { kind: SanctionKind::Ban, channel: Some(channel), .. }) => *channel == room,
+        Some(Sanction { kind: SanctionKind::Ban, .. }) => moderation.settings.sanction(room, None, who.user).await?.is_some(),
+        _ => false,
+    };
+    if !is_banned_here
+        && node.authorize(who.user, room, Action::Read).await.is_err()
+        && !node.reader().access(room).await.map_err(code_of)?.admits_signed_in()
     {
         node.authorize(who.user, room, Action::ReviewModeration).await?;
     }
-    let status = moderation.settings.posting_status(room, who.user).await?;
     let denied = crate::rights::denied(&http, &moderation, who.user, room).await?;
     let scope = moderation.tenants.of_room(room).await?;
     Ok(Json(FullPostingStatus { status, denied, scope }))

@@ -7,6 +7,7 @@ use features::moderation::{Moderation, SERVER};
 use features::tenants::Tenants;
 use schema::authz::Action;
 use schema::client::RoomCommand;
+use schema::refusal::Reason;
 use schema::rest::{PutSanction, Sanction, SanctionKind, Sanctions};
 use schema::{ErrorCode, Role, RoomId, UserId};
 use uuid::Uuid;
@@ -93,7 +94,7 @@ pub async fn lift(
 /// `room` is what the sanction applies to: the scope itself, or one of its rooms. A viewer ranks as a guest.
 pub(super) async fn check_rank(http: &Http, who: Moderator, scope: RoomId, room: RoomId, user: UserId) -> Result<(), Problem> {
     let node = &http.0.node;
-    let protected = || Problem::new(ErrorCode::Forbidden, "this user's role protects them from moderation; change the role first");
+    let protected = || Problem::from(Reason::ProtectedRole);
     let account = http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
     if room == SERVER {
         return if account.admin { Err(protected()) } else { Ok(()) };

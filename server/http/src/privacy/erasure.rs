@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use features::privacy::Erasures;
+use schema::refusal::Reason;
 use schema::rest::{ErasureReceipt, ErasureReceipts, ErasureRequester, Reauthentication};
 use schema::{ErrorCode, UserId};
 
@@ -21,7 +22,7 @@ pub async fn erase_own(
 ) -> Response {
     http.0.auth.confirm_destruction(who, &proof).await?;
     if http.0.auth.is_last_administrator(who.user).await? {
-        return Err(Problem::new(ErrorCode::Forbidden, "you are the only administrator; make another user an administrator first"));
+        return Err(Problem::from(Reason::OnlyAdministrator));
     }
     Ok(Json(http.0.auth.request_erasure(&erasures, who.user, ErasureRequester::User).await?))
 }

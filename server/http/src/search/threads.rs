@@ -62,7 +62,11 @@ pub async fn read(
     Params((room, root)): Params<(RoomId, u64)>,
     Body(body): Body<ReadThread>,
 ) -> Result<StatusCode, Problem> {
-    threads.mark_read(who.user, room, root, body.seq).await?;
+    if body.unread {
+        threads.mark_unread(who.user, room, root, body.seq).await?;
+    } else {
+        threads.mark_read(who.user, room, root, body.seq).await?;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 
