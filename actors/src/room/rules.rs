@@ -359,6 +359,8 @@ impl Evaluation<'_> {
         let exists = !on && (is_text || context.role.is_none()) && self.reactions(target)?.contains(&(emoji.to_owned(), true));
         // A former member can still withdraw a reaction.
         context.role = context.role.or(exists.then_some(Role::Guest));
+        // An erasure also reaches archived rooms.
+        context.archived &= on || !self.request.order.cmid.is_erasure();
         self.require(if on || is_text && !exists { Action::React } else { Action::RemoveReaction }, context, &[])?;
         validate::emoji(emoji)?;
         if !self.state.is_reaction_target(target) {

@@ -153,7 +153,7 @@ impl Eraser {
         Ok(())
     }
 
-    /// Returns the removal, which repeats the reaction's text. An archived room refuses it, and keeps an emoji anonymously.
+    /// Returns the removal, which repeats the reaction's text. If the room refuses it, an emoji stays anonymously.
     async fn remove_reaction(&self, reaction: &Event, target: u64, emoji: &str) -> anyhow::Result<Option<Arc<Event>>> {
         let Event { user, room, .. } = *reaction;
         let cmid = derive_cmid(&[b"erase reaction", user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]).into_erasure();

@@ -99,6 +99,20 @@ test('erasure hands over rooms, removes reactions, frees the name and cannot be 
   await expect(fetchErasureReceipt(node.url, `${owner.id}_${uuidv7()}`)).rejects.toMatchObject({ code: 'not_found' });
 });
 
+test('erasure removes reactions with events that a returning client can apply, also in an archived room', async () => {
+  const leaver = await api.person('Leaver');
+  const workspace = await api.room(ben, 'workspace', { name: 'Old' }, [leaver]);
+  const channel = await api.room(ben, 'channel', { name: 'old', workspace }, [leaver]);
+  const { seq } = await api.post(ben, channel, 'stays');
+  for (const emoji of ['👍', 'secret']) await api.ask('PUT', `/v1/rooms/${channel}/messages/${seq}/reactions/${emoji}`, leaver);
+  await api.ask('PATCH', `/v1/rooms/${channel}`, ben, { name: 'old', workspace, archived: true });
+
+  await untilErased(node.url, await deleteAccount(node.url, leaver));
+  const { events } = await api.ask<Page>('GET', `/v1/rooms/${channel}/messages?after=${seq}`, ben);
+  const removals = events.filter(({ user, cmid }) => user === leaver.id && cmid.startsWith('65726173-6564'));
+  expect(removals.map(({ body }) => body)).toEqual([{ react: { target: seq, emoji: '👍', on: false } }, 'erased']);
+});
+
 test('requests without the right or the password change nothing', async () => {
   const server = `/v1/server/users/${ben.id}`;
   const refused: [string, Person | null, number, object?][] = [

@@ -3,14 +3,39 @@
 import { SYSTEM_USER } from './events';
 import { lastOf, type RoomLog } from './log';
 import { NO_MARKS, targetOf } from './marks';
-import type { Event, RoomState } from './types';
+import type { Event, RoomState, UserId } from './types';
 import { raiseRead } from './unread';
 
 /** The `cmid` of an API key's edit, which removes the message's earlier text, starts with this. */
 const REDACTION = '72656461-6374';
+/** The `cmid` of a reaction's removal starts with this if its author's account is erased. */
+const ERASURE = '65726173-6564';
 
 /** Drops the content that the server itself deleted, redacted or dropped in `events`, so that no copy stays in memory or in a cache. */
 export function eraseRemoved(log: RoomLog, events: readonly Event[]): RoomLog {
+  const erasedUsers = new Set(events.filter(({ body, cmid }) => body === 'erased' && cmid.startsWith(ERASURE)).map(({ user }) => user));
+  return eraseMessages(erasedUsers.size > 0 ? eraseReactions(log, erasedUsers) : log, events);
+}
+
+/** The removal of a text reaction is erased too, and so names no reaction. An erased user loses them all. */
+function eraseReactions(log: RoomLog, users: ReadonlySet<UserId>): RoomLog {
+  const erase = (event: Event): Event =>
+    users.has(event.user) && typeof event.body !== 'string' && 'react' in event.body ? { ...event, body: 'erased' } : event;
+  const marks = new Map(log.marks);
+  for (const [target, known] of marks) {
+    const reactions = new Map(known.reactions);
+    for (const [emoji, reactors] of reactions) {
+      const others = new Map([...reactors].filter(([user]) => !users.has(user)));
+      if (others.size === reactors.size) continue;
+      if (others.size > 0) reactions.set(emoji, others);
+      else reactions.delete(emoji);
+      marks.set(target, { ...known, reactions });
+    }
+  }
+  return { ...log, marks, spans: log.spans.map((span) => ({ ...span, events: span.events.map(erase) })) };
+}
+
+function eraseMessages(log: RoomLog, events: readonly Event[]): RoomLog {
   const targets = new Set<number>();
   const redactions = new Map<number, { seq: number; text: string }>();
   let floor = 0;

@@ -1,9 +1,10 @@
-// What a client drops when a room's floor rises or a message is redacted.
+// What a client drops when a room's floor rises, a message is redacted or an account is erased.
 
 import { expect, test } from 'vitest';
 import { SYSTEM_USER } from '../src/events';
 import { eraseRemoved } from '../src/expiry';
-import { apply, EMPTY_LOG } from '../src/log';
+import { apply, EMPTY_LOG, marksOf, type RoomLog } from '../src/log';
+import { standing } from '../src/marks';
 import type { Event } from '../src/types';
 import { MessageList } from '../src/viewer/messages';
 
@@ -54,4 +55,16 @@ test('a removal leaves the spans before its message as they are', () => {
   const { spans } = eraseRemoved(log, [removal]);
   expect(spans[0]).toBe(log.spans[0]);
   expect(spans[1]!.events.map(({ body }) => body)).toEqual([bodies[1], 'erased', removal.body]);
+});
+
+test("an erased removal drops the reactions of an erased user, and nobody else's", () => {
+  const other: Event = { ...events[2]!, seq: 4, user: 'bob', body: { react: { target: 2, emoji: '👍', on: true } } };
+  const after = (cmid: string): RoomLog => {
+    const removal: Event = { ...events[2]!, seq: 5, cmid, body: 'erased' };
+    return [...events.slice(0, 3), other, removal].reduce((known, event) => eraseRemoved(apply(known, event), [event]), EMPTY_LOG);
+  };
+  expect(standing(marksOf(after('5'), 2))).toHaveLength(2);
+  const log = after('65726173-6564-8000-8000-000000000000');
+  expect(standing(marksOf(log, 2))).toEqual([{ emoji: '👍', users: ['bob'] }]);
+  expect(log.spans[0]!.events.slice(2).map(({ body }) => body)).toEqual(['erased', other.body, 'erased']);
 });

@@ -40,7 +40,7 @@ const FOLDED = [
 const ACCESS = ['access_changed', 'access_changed_closed', 'access_changed_signed_in', 'access_changed_token'];
 
 test('the golden events fold to the golden bytes and the golden hash of `schema`', async () => {
-  expect(readdirSync(new URL('../../../schema/golden/event', import.meta.url)).filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -5)).toSorted()).toEqual([...FOLDED, ...ACCESS, 'room_deleted', 'encryption_enabled', 'devices_changed', 'edit_custom', 'encrypted_edit', 'history_dropped', 'message_silent', 'edit_silent'].toSorted());
+  expect(readdirSync(new URL('../../../schema/golden/event', import.meta.url)).filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -5)).toSorted()).toEqual([...FOLDED, ...ACCESS, 'room_deleted', 'encryption_enabled', 'devices_changed', 'edit_custom', 'encrypted_edit', 'history_dropped', 'message_silent', 'edit_silent', 'member_previous'].toSorted());
   const events = FOLDED.map((name, i) => ({ ...golden<Event>(`event/${name}`), seq: i + 1, ordinal: Math.floor((i + 1) / 2) }));
   const fold = foldOf(events[0]!.room, events);
   expect(hex(encodeFold(fold))).toBe(golden<string>('fold/canonical'));
