@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::event::Message;
-use schema::record::StoredScheduled;
+use schema::record::{Installation, Restored, StoredScheduled};
 use schema::refusal::Reason;
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -22,6 +22,8 @@ use crate::webhooks::Verdict;
 use crate::{Error, derive_cmid, now_ms};
 
 const POSTPONE_MS: u64 = 1_000;
+const OVERDUE_AT_RESTORE: &str = "the server was restored from a backup, and this message may have been sent, changed or cancelled since; \
+    check it before you send it";
 
 enum Attempt {
     Posted,
@@ -120,6 +122,9 @@ impl Scheduled {
         if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.extra.grant(message.id)) {
             return Err(Error::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
         }
+        if self.was_due_before_restore(message).await? {
+            return Err(Error::new(ErrorCode::Forbidden, OVERDUE_AT_RESTORE));
+        }
         self.hold_files(user, message).await?;
         if hold::is_held(&self.host, user, message.room).await? {
             return Ok(Attempt::Held);
@@ -143,6 +148,16 @@ impl Scheduled {
             return Ok(Attempt::Held);
         }
         Err(rejected.into())
+    }
+
+    /// The restore has lost what became of such a message, and its author has had no chance to cancel it again.
+    async fn was_due_before_restore(&self, message: &ScheduledMessage) -> Result<bool, Error> {
+        if self.host.records().get(Restored::key_of()).await?.is_none() {
+            return Ok(false);
+        }
+        // Every restore creates a new installation.
+        let installation = rows::get::<Installation>(&self.host, Installation::key_of()).await?;
+        Ok(installation.is_some_and(|installation| message.at < installation.created_at))
     }
 
     /// Stores `next` if the list still has `message`, claimed or not.

@@ -8,10 +8,10 @@ use features::server_api::AppData;
 use features::webhooks::BeforeSend;
 use schema::client::RoomCommand;
 use schema::id::ScheduledId;
-use schema::record::{JobMigration, Record, ScheduledRow, Table};
+use schema::record::{Installation, JobMigration, Record, Restored, ScheduledRow, Table};
 use schema::rest::{ScheduleMessage, ScheduledState};
 use schema::{ErrorCode, RoomId};
-use store::RecordsExt;
+use store::{Expect, RecordsExt};
 use tokio::task::JoinSet;
 
 use crate::chat::{group, post, submit, user};
@@ -144,5 +144,34 @@ fn a_room_type_refuses_a_message_when_it_is_scheduled_and_when_it_is_due() {
         scheduled.send_due(author, at).await.unwrap();
         let failure = scheduled.list(author).await.unwrap().messages.remove(0).failure.unwrap();
         assert!(failure.detail.contains("denies `post`"), "{}", failure.detail);
+    });
+}
+
+#[test]
+fn a_message_that_was_due_before_a_restore_waits_for_its_author() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = crate::embedded(&folder);
+    let cluster = Cluster::start(1, || crate::fixture::store(store.clone()));
+    let (node, scheduled) = (&cluster.nodes[0], serve(&cluster.nodes[0]));
+    let (author, now) = (user(1), features::now_ms());
+    let room = group(node, author, Vec::new());
+    let [overdue, later] = [1, 2].map(|byte| ScheduledId::from_bytes([byte; 16]));
+    node.runtime.block_on(async {
+        for (id, at) in [(overdue, now - 60_000), (later, now + 60_000)] {
+            let request = ScheduleMessage { room, at, text: "hi".into(), reply: None, attachments: Vec::new(), thread: None, custom: None };
+            scheduled.put(author, id, request).await.unwrap();
+        }
+        let installation = Installation { id: schema::InstallationId(uuid::Uuid::now_v7()), created_at: now, slots: 4 };
+        store.store(&installation, Expect::Any).await.unwrap();
+        store.store(&Restored { seqs_reused_after: 0 }, Expect::Any).await.unwrap();
+
+        scheduled.send_due(author, u64::MAX).await.unwrap();
+        let left = scheduled.list(author).await.unwrap().messages;
+        assert_eq!(Vec::from_iter(left.iter().map(|message| (message.id, message.state))), [(overdue, ScheduledState::Failed)]);
+        assert_eq!(node.host.room(room).await.unwrap().unwrap().head, 2);
+
+        scheduled.send_now(author, overdue).await.unwrap();
+        scheduled.send_due(author, u64::MAX).await.unwrap();
+        assert_eq!(node.host.room(room).await.unwrap().unwrap().head, 3);
     });
 }
