@@ -1,29 +1,44 @@
-//! Location tags in MP3, FLAC and Ogg files. A converter copies them from the video or voice memo that it reads.
+//! Location tags and cover art in MP3, FLAC, Ogg and CAF files. A converter copies tags from the video or voice memo that it reads.
 
 use super::scanner::READ_BYTES_MAX;
-use super::{Scanner, Span, after, big_endian, names_location, within};
+use super::{Scanner, Span, after, big_endian, cover, mentions, names_location, within};
 use crate::sniff::id3_length;
 
 const KEY_BYTES_MAX: u64 = 256;
 const FLAC_COMMENT: u8 = 4;
+const FLAC_PICTURE: u8 = 6;
+const PICTURE_COMMENTS: [&[u8]; 2] = [b"METADATA_BLOCK_PICTURE", b"COVERART"];
 const OGG_HEADER_BYTES: u64 = 27;
 /// How the packet with a stream's comments begins, for Opus, Vorbis, Theora and VP8.
 const OGG_COMMENT_PREFIXES: [&[u8]; 4] = [b"OpusTags", b"\x03vorbis", b"\x81theora", b"OVP80\x02 "];
 /// The comments of all streams start within a file's first pages.
 const OGG_PAGES_CHECKED: usize = 32;
 
-/// Blanks the user-defined text frames of ID3v2.3 and ID3v2.4 whose description names a location.
+/// Cleans the pictures of an ID3v2 tag, and blanks the user-defined text frames whose description names a location.
 pub fn id3(scanner: &mut Scanner<'_>) -> Option<()> {
     let whole = scanner.whole();
     let header = scanner.head(&whole, 10)?;
     let length = id3_length(&header)?;
-    let size_bits = if header[3] == 4 { 7 } else { 8 };
+    let version = header[3];
+    let size_bits = if version == 4 { 7 } else { 8 };
+    let (frame_bytes, field_bytes) = if version == 2 { (6, 3) } else { (10, 4) };
     let mut rest = within(&whole, 10, length - 10);
-    while let Some(frame) = scanner.take(&mut rest, 10).filter(|frame| frame[0] != 0) {
-        let size = frame[4..8].iter().fold(0, |size, byte| (size << size_bits) | u64::from(*byte));
+    while let Some(frame) = scanner.take(&mut rest, frame_bytes).filter(|frame| frame[0] != 0) {
+        let size = frame[field_bytes..2 * field_bytes].iter().fold(0, |size, byte| (size << size_bits) | u64::from(*byte));
         let body = within(&rest, 0, size);
         rest.start = body.end;
-        if frame.starts_with(b"TXXX") && names_location(&id3_description(&scanner.head(&body, KEY_BYTES_MAX)?)) {
+        let is_unsynchronised = header[5] & 0x80 != 0 || (version == 4 && frame[9] & 2 != 0);
+        let is_blanked = match &frame[..field_bytes] {
+            b"TXXX" | b"TXX" => names_location(&id3_description(&scanner.head(&body, KEY_BYTES_MAX)?)),
+            // Unsynchronisation inserts bytes, so the offsets in the picture's metadata cannot be followed.
+            b"APIC" | b"PIC" if is_unsynchronised => mentions(&scanner.head(&body, READ_BYTES_MAX)?, &[b"exif\0", b"xmpmeta"]),
+            b"APIC" | b"PIC" => {
+                cover::picture(scanner, &body);
+                false
+            }
+            _ => false,
+        };
+        if is_blanked {
             scanner.fill(body, 0);
         }
     }
@@ -53,11 +68,36 @@ fn flac_at(scanner: &mut Scanner<'_>, mut rest: Span) -> Option<()> {
             let mut new = old.clone();
             blank_comments(&mut new);
             scanner.replace(body.start, &old, &new);
+        } else if header[0] & 0x7f == FLAC_PICTURE {
+            cover::picture(scanner, &body);
         }
         if header[0] & 0x80 != 0 {
             return Some(());
         }
     }
+}
+
+/// Blanks the values in a Core Audio file's `info` chunks whose key names a location.
+pub fn caf(scanner: &mut Scanner<'_>) -> Option<()> {
+    let mut rest = after(&scanner.whole(), 8);
+    while let Some(header) = scanner.take(&mut rest, 12) {
+        let body = within(&rest, 0, big_endian(&header[4..]));
+        rest.start = body.end;
+        if !header.starts_with(b"info") {
+            continue;
+        }
+        let entries = after(&body, 4);
+        let old = scanner.head(&entries, READ_BYTES_MAX)?;
+        let mut new = old.clone();
+        let mut strings = new.split_mut(|byte| *byte == 0);
+        while let Some((key, value)) = strings.next().zip(strings.next()) {
+            if names_location(key) {
+                value.fill(b' ');
+            }
+        }
+        scanner.replace(entries.start, &old, &new);
+    }
+    Some(())
 }
 
 /// A page of an Ogg stream (RFC 3533).
@@ -138,14 +178,17 @@ fn ogg_checksum(page: &[u8]) -> u32 {
     (!hasher.finalize()).reverse_bits()
 }
 
-/// Overwrites the `NAME=value` entries of a Vorbis comment that name a location.
+/// Overwrites the `NAME=value` entries of a Vorbis comment that name a location, and cleans its pictures.
 fn blank_comments(mut rest: &mut [u8]) -> Option<()> {
     let vendor_bytes = take_length(&mut rest)?;
     rest.split_off_mut(..vendor_bytes)?;
     for _ in 0..take_length(&mut rest)? {
         let length = take_length(&mut rest)?;
         let entry = rest.split_off_mut(..length)?;
-        if let Some(equals) = memchr::memchr(b'=', entry).filter(|equals| names_location(&entry[..*equals])) {
+        let Some(equals) = memchr::memchr(b'=', entry) else { continue };
+        if PICTURE_COMMENTS.iter().any(|name| name.eq_ignore_ascii_case(&entry[..equals])) {
+            cover::encoded_picture(&mut entry[equals + 1..]);
+        } else if names_location(&entry[..equals]) {
             entry[..equals].fill(b'X');
             entry[equals + 1..].fill(b' ');
         }

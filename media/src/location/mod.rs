@@ -3,9 +3,12 @@
 //! Nothing moves, so every offset in the file stays valid and only the affected blocks need rewriting. A parser returns `None` where
 //! its structure is damaged, and its caller continues with the next structure.
 
+mod asf;
 mod audio;
 mod boxes;
+mod cover;
 mod embedded;
+mod flv;
 mod heif;
 mod jpeg_xl;
 mod matroska;
@@ -70,6 +73,9 @@ fn parser(head: &[u8]) -> Option<fn(&mut Scanner<'_>) -> Option<()>> {
         (Some("video/webm"), ..) => matroska::file,
         (Some("audio/ogg"), ..) => audio::ogg,
         (Some("audio/flac"), ..) => audio::flac,
+        (_, b"caff", [0, 1, ..]) => audio::caf,
+        (_, b"FLV\x01", _) => flv::file,
+        _ if head.starts_with(asf::SIGNATURE) => asf::file,
         _ if crate::sniff::id3_length(head).is_some() => audio::id3,
         (_, _, b"ftyp" | b"moov" | b"mdat" | b"wide" | b"free" | b"skip" | b"pnot") => movie::file,
         _ => return None,

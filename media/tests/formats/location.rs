@@ -2,7 +2,7 @@
 
 use media::location::{Findings, ScanError, scan};
 
-use crate::samples::{KEPT, SECRET, atom, container, heic, photos, user_data, videos};
+use crate::samples::{KEPT, SECRET, atom, container, heic, photos, recordings, user_data, videos};
 
 fn findings(file: &[u8]) -> Result<Findings, ScanError> {
     scan(file.len() as u64, &mut |range| Ok(file[range.start as usize..range.end as usize].to_vec()))
@@ -23,7 +23,7 @@ pub fn count(file: &[u8], text: &[u8]) -> usize {
 
 #[test]
 fn every_sample_loses_its_location_and_keeps_its_content() {
-    for (name, file) in [photos(), videos()].concat() {
+    for (name, file) in [photos(), videos(), recordings()].concat() {
         let output = cleaned(&file);
         assert!(count(&file, &SECRET[4..12]) > 0 && count(&file, KEPT) > 0, "{name}");
         assert_eq!((count(&output, &SECRET[4..12]), count(&output, KEPT)), (0, count(&file, KEPT)), "{name}");

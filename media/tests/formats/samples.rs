@@ -156,3 +156,35 @@ pub fn photos() -> Vec<(&'static str, Vec<u8>)> {
         ("TIFF", exif),
     ]
 }
+
+fn flv() -> Vec<u8> {
+    let text = |text: &[u8]| [&words(&[text.len()])[2..], text].concat();
+    let position = [&text(b"GPS")[..], b"\x03", &text(b"lat"), b"\0", &SECRET[4..12], b"\0\0\x09"].concat();
+    let tags = [&text(b"location")[..], b"\x02", &text(SECRET), &position, &text(b"title"), b"\x02", &text(KEPT)].concat();
+    let script = [&b"\x02"[..], &text(b"onMetaData"), b"\x08\0\0\0\x03", &tags, b"\0\0\x09"].concat();
+    [&b"FLV\x01\x05\0\0\0\x09\0\0\0\0\x12"[..], &words(&[script.len()])[1..], &[0; 7], &script].concat()
+}
+
+fn asf() -> Vec<u8> {
+    let object = |id: &[u8], body: &[u8]| [id, &vec![0; 16 - id.len()], &(body.len() as u64 + 24).to_le_bytes(), body].concat();
+    let descriptors = [&b"\x02\0\x06\0G\0P\0S\0\0\0\x10\0"[..], SECRET, b"\x02\0T\0\0\0\x10\0", KEPT].concat();
+    let records = [&b"\x01\0\0\0\0\0\x06\0\0\0\x10\0\0\0G\0P\0S\0"[..], SECRET].concat();
+    let extension = [vec![0; 22], object(b"\x94\x1c\x23\x44", &records)].concat();
+    let header = [vec![0; 6], object(b"\xb5\x03\xbf\x5f", &extension), object(b"\x40\xa4\xd0\xd2", &descriptors)].concat();
+    object(b"\x30\x26\xb2\x75\x8e\x66\xcf\x11\xa6\xd9\x00\xaa\x00\x62\xce\x6c", &header)
+}
+
+/// Files with tags or cover art in other containers than MP4 and Matroska.
+pub fn recordings() -> Vec<(&'static str, Vec<u8>)> {
+    let jpeg = [&b"\0image/jpeg\0\x03\0\xff\xd8\xff\xe1\0\x54Exif\0\0"[..], &exif()].concat();
+    let png = [&b"\0PNG\x03\0\x89PNG\r\n\x1a\n\0\0\0\x10eXIf"[..], SECRET, b"....\0\0\x10\0IDAT", KEPT].concat();
+    let info = [&b"\0\0\0\x02location\0"[..], SECRET, b"\0title\0", KEPT, b"\0"].concat();
+    vec![
+        ("FLV", flv()),
+        ("WMV", asf()),
+        ("CAF", [&b"caff\0\x01\0\0info"[..], &words(&[0, info.len()]), &info].concat()),
+        ("MP3 cover", [&b"ID3\x03\0\0\0\0\x02\0APIC"[..], &words(&[jpeg.len()]), b"\0\0", &jpeg].concat()),
+        ("ID3v2.2 cover", [&b"ID3\x02\0\0\0\0\x02\0PIC"[..], &words(&[png.len()])[1..], &png].concat()),
+        ("FLAC cover", [&b"fLaC\x86"[..], &words(&[jpeg.len()])[1..], &jpeg].concat()),
+    ]
+}
