@@ -52,6 +52,7 @@ pub enum Capability {
 
 /// The stored kinds that this release adds, by their names in `tests/release/stored_kinds.rs`.
 pub const NEW_STORED_KINDS: &[&str] = &[
+    "queue flags",
     "queue locations",
     "record location_backfill",
     "record restored_accounts",

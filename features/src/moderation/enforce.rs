@@ -239,16 +239,13 @@ impl Enforcer {
             }
             _ => {}
         }
+        let flags = flag_at.map(|event| flags_of(post, event, &matched)).unwrap_or_default();
+        // A wait repeats the review, so it must precede the side effects.
+        flags.iter().try_for_each(|flag| self.flags.require_job(flag)).map_err(Ruling::Wait)?;
         for (rules, history, sample) in histories {
             rules.floods.remember(sample, &mut history.lock());
         }
-        let Some(event) = flag_at else { return Ok(()) };
-        for group in matched.chunk_by(|a, b| a.0 == b.0) {
-            let rules = group.iter().filter_map(|(_, rule)| rule.id).collect();
-            let text = (post.seq == 0).then(|| post.text.to_owned());
-            let reported = Reported { scope: group[0].0, room: post.room, seq: post.seq, author: post.user, context_to: 0, text };
-            self.flags.push(Flag { reported, rules, event, cmid: post.cmid });
-        }
+        flags.into_iter().for_each(|flag| self.flags.push(flag));
         Ok(())
     }
 
@@ -274,6 +271,18 @@ impl Enforcer {
             Ok(())
         })
     }
+}
+
+/// One flag for each scope whose rules have matched.
+fn flags_of(post: &Post<'_>, event: u64, matched: &[(RoomId, &ModerationRule)]) -> Vec<Flag> {
+    let mut flags = Vec::new();
+    for group in matched.chunk_by(|a, b| a.0 == b.0) {
+        let rules = group.iter().filter_map(|(_, rule)| rule.id).collect();
+        let text = (post.seq == 0).then(|| post.text.to_owned());
+        let reported = Reported { scope: group[0].0, room: post.room, seq: post.seq, author: post.user, context_to: 0, text };
+        flags.push(Flag { reported, rules, event, cmid: post.cmid, at: now_ms() });
+    }
+    flags
 }
 
 fn reason_of(rule: &ModerationRule) -> &str {

@@ -39,6 +39,7 @@ use schema::{ErrorCode, Event, RoomId};
 pub use self::audit_names::AuditNames;
 pub use self::blocks::Blocks;
 use self::enforce::Enforcer;
+pub use self::flags::Flags;
 pub use self::reports::Reported;
 pub use self::reports::Reports;
 pub use self::requests::waive_request;
@@ -55,6 +56,7 @@ pub struct Moderation {
     pub(crate) host: Host,
     pub settings: Settings,
     pub reports: Reports,
+    pub flags: Flags,
     pub blocks: Blocks,
     pub tenants: Tenants,
     pub room_types: RoomTypes,
@@ -75,14 +77,14 @@ impl Moderation {
         let settings = Settings::new(host.clone());
         let reports = Reports::new(host.clone());
         let blocks = Blocks::with_open_presence(host.clone(), tenants.has_open_presence);
-        let flags = flags::start(host.clone(), reports.clone());
+        let flags = Flags::start(host.clone(), reports.clone());
         let enforcer =
-            Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags, tenants.clone()));
+            Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags.clone(), tenants.clone()));
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
         let room_types = enforcer.room_types.clone();
         let slow_mode = SlowMode::start(host, enforcer.clone());
-        Self { host: host.clone(), settings, reports, blocks, tenants, room_types, enforcer, _slow_mode: slow_mode }
+        Self { host: host.clone(), settings, reports, flags, blocks, tenants, room_types, enforcer, _slow_mode: slow_mode }
     }
 
     /// Reads up to `count` events below `before`, or from the head. Also returns the next `before` if older events exist.

@@ -11,6 +11,7 @@ use schema::rest::{
     ContextMessage, CreateReport, CurrentMessage, MessageReport, MessageReports, ReportContext, ReportOutcome, ReportResolution, Reporter,
 };
 use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
+use serde::{Deserialize, Serialize};
 use store::RecordsExt;
 
 use super::alerts::Alerts;
@@ -27,7 +28,7 @@ const CONTEXT_EVENTS: u64 = 20;
 const CONTEXT_MESSAGES: usize = 3;
 
 /// What a report is about. With `seq` 0 it is the room's name or a request to join it, or the author's profile if `room` is [`SERVER`].
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Reported {
     pub scope: RoomId,
     pub room: RoomId,
@@ -36,6 +37,13 @@ pub struct Reported {
     pub context_to: u64,
     /// The evidence.
     pub text: Option<String>,
+}
+
+impl Reported {
+    fn id(&self) -> ReportId {
+        let part = if self.seq > 0 { self.seq.to_be_bytes().to_vec() } else { self.author.as_bytes().to_vec() };
+        ReportId(derive_cmid(&[b"report", self.scope.as_bytes(), self.room.as_bytes(), &part]).0)
+    }
 }
 
 #[derive(Clone)]
@@ -77,9 +85,8 @@ impl Reports {
     /// Adds to the existing report, and reopens it if it was resolved.
     pub async fn file(&self, reported: Reported, reporter: Option<&Reporter>, rules: &[RuleId]) -> Result<ReportId, Error> {
         boxed(async move {
+            let id = reported.id();
             let Reported { scope, room, seq, author, context_to, text } = reported;
-            let part = if seq > 0 { seq.to_be_bytes().to_vec() } else { author.as_bytes().to_vec() };
-            let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &part]).0);
             report_queue::check_capacity(&self.host, scope, id, reporter.is_some()).await?;
             if let Some(reporter) = reporter {
                 open_reports(scope).claim(&self.host, reporter.user, id.0).await?;
@@ -120,6 +127,18 @@ impl Reports {
             Ok(id)
         })
         .await
+    }
+
+    /// Whether these rules' match at the time `at` has been filed. If so, it completes a filing that stopped before the queue was written.
+    pub(super) async fn confirm(&self, reported: &Reported, rules: &[RuleId], at: u64) -> Result<bool, Error> {
+        let id = reported.id();
+        let Some(report) = rows::get::<MessageReport>(&self.host, MessageReport::key_of(id)).await? else { return Ok(false) };
+        let is_current = report.resolution.as_ref().is_none_or(|resolution| resolution.at >= at);
+        let is_filed = is_current && rules.iter().all(|rule| report.rules.contains(rule));
+        if is_filed && report.resolution.is_none() && report_queue::requeue(&self.host, reported.scope, id).await? {
+            self.alert(reported.scope, reported.author);
+        }
+        Ok(is_filed)
     }
 
     pub async fn get(&self, id: ReportId) -> Result<MessageReport, Error> {

@@ -225,3 +225,32 @@ fn a_sanction_takes_effect_without_reloading_the_others() {
         post(ben).await.unwrap();
     });
 }
+
+#[test]
+fn a_flag_that_its_node_never_filed_is_reported_by_a_job() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = crate::embedded(&folder);
+    let cluster = Cluster::start(1, || fixture::store(store.clone()));
+    let (host, runtime) = (&cluster.nodes[0].host, &cluster.nodes[0].runtime);
+    let rule = serde_json::json!({ "name": "Fruit", "kind": "words", "action": "flag", "values": ["durian"] });
+    let rules = vec![serde_json::from_value(rule).unwrap()];
+    runtime.block_on(async { Moderation::start(host).settings.save_rules(SERVER, rules).await.unwrap() });
+    // Nothing drives this runtime, so the flags in memory are as good as lost.
+    let stalled = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let moderation = {
+        let _stalled = stalled.enter();
+        Moderation::start(host)
+    };
+    let (room, seq) = runtime.block_on(async {
+        let ann = user(host).await;
+        let room = create(host, ann, RoomKind::Group, &[]).await.unwrap();
+        (room, submit(host, ann, room, RoomCommand::Post { text: "durian".into(), reply: None, origin: None }).await.unwrap())
+    });
+    let open = || runtime.block_on(moderation.reports.list(SERVER, false, None, 10)).unwrap().reports;
+    assert!(open().is_empty());
+
+    let queue = features::jobs::Queue::new(host.clone(), "flags").with_clock(|| now_ms() + 600_000);
+    runtime.spawn(features::jobs::run(queue, moderation.flags.clone()));
+    fixture::until("the flag is reported", || !open().is_empty());
+    assert_eq!(Vec::from_iter(open().iter().map(|report| (report.room, report.seq))), [(room, seq)]);
+}

@@ -14,6 +14,7 @@ use super::context::Wiring;
 pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, engagement: &Arc<Engagement>) -> Audit {
     cx.personal_data.push(Arc::new(moderation.blocks.clone()));
     cx.room_data.push(Arc::new(moderation.clone()));
+    cx.tasks.spawn(moderation.flags.clone().work().boxed());
 
     let audit = Audit::new(cx.host.clone());
     cx.tasks.spawn(feed::run(cx.host.clone(), audit.clone(), feed::Limits { concurrency: 4, ..feed::Limits::default() }).boxed());
