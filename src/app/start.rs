@@ -117,7 +117,7 @@ pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Resul
     features::task::spawn(async move { serving.serve(socket).await });
     startup.cluster.member.membership().accept_slots().await;
     // The canary registers under the incarnation, which accepting slots changes.
-    startup.start_canary(&auth, &workers);
+    startup.start_canary(&auth, &workers, &host);
     let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
     health.serving();
     let drain_ms = config.node.drain_ms;
@@ -283,10 +283,12 @@ impl Startup<'_> {
         balancing.start(additions.cluster.balance_connections);
     }
 
-    fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>) {
+    fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>, host: &features::Host) {
         let Some(interval) = self.config.canary.every() else { return };
         let member = self.cluster.member.clone();
         let installation = self.store.installation;
-        features::task::spawn(Canary { auth: auth.clone(), workers: Arc::downgrade(workers), member, installation, interval }.run());
+        let retention = features::retention::Retention::new(host.clone());
+        let canary = Canary { auth: auth.clone(), workers: Arc::downgrade(workers), member, retention, installation, interval };
+        features::task::spawn(canary.run());
     }
 }

@@ -117,6 +117,17 @@ impl Retention {
         Ok(())
     }
 
+    /// Sets the maximum age of a room that the server keeps for itself. The room must exist.
+    pub async fn limit_age(&self, room: RoomId, seconds: u32) -> Result<(), store::Error> {
+        if self.load(room).await?.0.max_age_s == Some(seconds) {
+            return Ok(());
+        }
+        self.schedule(self.host.steady_ms() + FALLBACK_MS, Task::Wake(room)).await?;
+        let change = move |row: &mut RetentionRow| row.max_age_s = Some(seconds);
+        rows::edit(&self.host, RetentionRow { room, ..RetentionRow::default() }, change).await?;
+        self.schedule(0, Task::Wake(room)).await
+    }
+
     /// Removes the messages and other data of a room that cannot be deleted, as a deletion would.
     pub(crate) async fn clear(&self, room: RoomId) -> Result<(), store::Error> {
         rows::edit(&self.host, RetentionRow { room, ..RetentionRow::default() }, |row: &mut RetentionRow| row.max_age_s = Some(0)).await?;

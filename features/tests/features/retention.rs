@@ -104,6 +104,15 @@ fn deleted(history: &[Arc<Event>]) -> Vec<u64> {
 }
 
 #[test]
+fn a_maximum_age_that_the_server_sets_removes_earlier_messages() {
+    let room = Room::new();
+    room.post_many(100);
+    let retention = room.start_retention();
+    room.run(retention.limit_age(room.id, 1)).unwrap();
+    room.until_purged(101);
+}
+
+#[test]
 fn requests_stay_exactly_once_across_a_floor_and_a_failover() {
     let mut room = Room::new();
     let (sent, key, imported) = (Cmid(Uuid::now_v7()), features::derive_cmid(&[b"key".as_slice()]), Cmid::imported([9; 16]));

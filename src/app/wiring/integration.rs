@@ -52,7 +52,7 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
     });
 
     let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone())
-        .without(|event| is_canary_room(event.room) && is_canary(event.user));
+        .without(|event| is_canary_room(event.room) && (is_canary(event.user) || event.user == schema::UserId::SYSTEM));
     cx.tasks.spawn(webhooks.clone().run().boxed());
     let notices = Notices::new(registry.clone());
     let before_send = BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone());

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use ::cluster::{Member, Status};
 use anyhow::Context;
+use features::retention::Retention;
 use hubbub_auth::{Auth, Identity};
 use hubbub_edge::IoWorkers;
 use schema::client::{Create, Hello, Post, Signal};
@@ -33,6 +34,7 @@ pub struct Canary {
     pub auth: Auth,
     pub workers: Weak<IoWorkers>,
     pub member: Arc<Member>,
+    pub retention: Retention,
     pub installation: InstallationId,
     pub interval: Duration,
 }

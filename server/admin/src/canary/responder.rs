@@ -10,6 +10,9 @@ use uuid::Uuid;
 
 use super::{Canary, RECONNECT_INTERVAL, create, reply};
 
+/// How long probes stay in the room.
+const MAX_AGE_S: u32 = 24 * 3_600;
+
 pub fn room_name(incarnation: u64) -> String {
     format!("canary {incarnation}")
 }
@@ -54,6 +57,7 @@ impl Canary {
                 ServerEvent::Draining {} => return Ok(()),
                 _ => continue,
             };
+            let exists = state.is_some();
             match state {
                 None => connection.send(&create(room, name.clone())).await?,
                 Some(state) if state.settings.name != name => {
@@ -62,6 +66,9 @@ impl Canary {
                     connection.send(&ClientEvent::Settings(rename)).await?;
                 }
                 Some(_) => {}
+            }
+            if exists && let Err(error) = self.retention.limit_age(room, MAX_AGE_S).await {
+                tracing::debug!(%error, "cannot limit the age of canary messages; the next connection tries again");
             }
         }
     }
