@@ -34,8 +34,8 @@ const HOLD_MS: u64 = 120_000;
 /// A scheduled message gets its job, is listed, is posted, leaves the list, and then loses its job. Reading the list, then the jobs and
 /// then the last blocks therefore finds it posted, or listed with its job. If it is both, its cmid keeps it from being posted twice.
 /// The other tables before the jobs also hold rows that would never finish without their job.
-const PENDING_WORK: [Table; 7] =
-    [Table::Erasures, Table::Exports, Table::Reminders, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
+const PENDING_WORK: [Table; 8] =
+    [Table::Erasures, Table::Exports, Table::Retention, Table::Reminders, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
 
 /// Returns the tables to read while the journals are copied, and those to read afterwards, each in order. The first are projections, names
 /// that refer to rows read later, and pending work.
@@ -177,6 +177,7 @@ mod tests {
         let position = |table| first.iter().position(|other| *other == table).unwrap();
         let order = [Table::History, Table::Erasures, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
         assert!(order.map(position).is_sorted());
+        assert!(position(Table::Retention) < position(Table::JobIndexes));
         assert!(last.contains(&Table::Users));
 
         let mut read = [first, last, vec![Table::Watermarks]].concat();
