@@ -24,9 +24,6 @@ use crate::config::Config;
 use crate::edge::Certificates;
 use crate::telemetry::health::Health;
 
-/// The store process gets no notice of an erasure, so it looks for new ones this often.
-const BACKUP_LEDGER_INTERVAL: Duration = Duration::from_secs(10);
-
 #[derive(Clone, Debug)]
 pub struct Options {
     pub data_dir: PathBuf,
@@ -80,7 +77,7 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     let socket = admin::socket::bind(&options.data_dir).context("cannot create the admin socket")?;
     let backups = Backups::of_store_process(data::backup_of(&store), Some(store.clone()), config, &options.data_dir);
     let keeper = backups.ledger_keeper().expect("the backups have the store's records");
-    let ledger_task = features::task::spawn(keeper.clone().follow(BACKUP_LEDGER_INTERVAL, None));
+    let ledger_task = features::task::spawn(keeper.clone().follow(store.erasure_notices()));
     let handler = Maintenance { handler: StoreAdminHandler, backups, health: health.clone(), files: None };
     let admin_task = features::task::spawn(admin::socket::serve(socket, handler));
     let server = Server::start(listener, store.clone(), ServerConfig { door: acceptor, ..ServerConfig::new(secret) })?;

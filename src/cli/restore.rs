@@ -61,7 +61,7 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     let config = &config;
     let restore = begin(config, args.trial).await?;
     let source = Source::open(&from, configured).await?;
-    Box::pin(ledgers.find(&from, source.created_at, configured)).await?;
+    Box::pin(ledgers.find(&from, &source, configured)).await?;
     if !args.no_ledger {
         ledgers.require_any()?;
     }

@@ -9,7 +9,7 @@ use clap::ValueEnum;
 use features::privacy::{Ledger, LedgerEntry};
 use schema::record::RestoredAccounts;
 
-use crate::backup::{BackupLedger, Location};
+use crate::backup::{BackupLedger, Location, Source};
 use crate::config::Config;
 
 const NO_LEDGER: &str = "no erasure ledger was found, so accounts that were deleted after this backup would come back; pass a node's \
@@ -37,15 +37,15 @@ impl Ledgers {
         Ok(Self { entries: Ledger { path }.read().await?, is_found: true, beside: None })
     }
 
-    /// Adds the node's own ledger, and the one beside the backup. `backup_ms` is the time of the backup.
-    pub async fn find(&mut self, backup: &Location, backup_ms: u64, config: &Config) -> anyhow::Result<()> {
+    /// Adds the node's own ledger, and those beside the backup.
+    pub async fn find(&mut self, backup: &Location, source: &Source, config: &Config) -> anyhow::Result<()> {
         let data_dir = &config.node.data_dir;
         let own = [config.privacy.ledger(data_dir).path, data_dir.join(Ledger::FILE_NAME)];
         let own: Vec<PathBuf> = own.iter().filter_map(|path| path.canonicalize().ok()).collect();
         for path in &own {
             let entries = Ledger { path: path.clone() }.read().await?;
             // A node on a replacement disk creates an empty ledger, which says nothing about the lost one.
-            self.is_found |= !entries.is_empty() || existed_at(path, backup_ms);
+            self.is_found |= !entries.is_empty() || existed_at(path, source.created_at);
             self.entries.extend(entries);
         }
         let s3 = config.backup_service();
@@ -54,7 +54,13 @@ impl Ledgers {
             && let Some(entries) = beside.read(&s3).await?
         {
             self.entries.extend(entries);
-            self.is_found = true;
+            let restored = match source.restored_installation() {
+                Some(installation) => beside.of_restored(installation).read(&s3).await?,
+                None => Some(Vec::new()),
+            };
+            // Without a restored installation's own ledger, the shared one says nothing about its erasures.
+            self.is_found |= restored.is_some();
+            self.entries.extend(restored.into_iter().flatten());
             self.beside = Some(beside);
         }
         Ok(())

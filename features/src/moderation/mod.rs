@@ -78,8 +78,14 @@ impl Moderation {
         let reports = Reports::new(host.clone());
         let blocks = Blocks::with_open_presence(host.clone(), tenants.has_open_presence);
         let flags = Flags::start(host.clone(), reports.clone());
-        let enforcer =
-            Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags.clone(), tenants.clone()));
+        let enforcer = Arc::new(Enforcer::new(
+            host.clone(),
+            settings.clone(),
+            blocks.clone(),
+            Audit::new(host.clone()),
+            flags.clone(),
+            tenants.clone(),
+        ));
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
         let room_types = enforcer.room_types.clone();

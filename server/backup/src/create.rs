@@ -126,6 +126,9 @@ impl Backups {
     ) -> anyhow::Result<Report> {
         to.put_store_files(rows).await.context("cannot write the backup")?;
         let mut index = Index { is_omitted: !self.config.files.backup, ..Index::default() };
+        if let Some(keeper) = self.ledger_keeper() {
+            index.restored_installation = keeper.restored_installation().await?;
+        }
         let mut plan = if index.is_omitted { Plan::default() } else { Plan::read(rows, &self.config).await? };
         if let Some(source) = self.open_source(&mut plan, &mut index, request.allow_missing).await? {
             let is_encrypted = plan.is_encrypted();

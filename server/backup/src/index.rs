@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, ensure};
 use features::files::{Defects, PartName, Storage};
+use schema::InstallationId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -23,6 +24,9 @@ pub struct Index {
     pub deleted: BTreeSet<Uuid>,
     /// The writer could not decrypt the records, and copied what it found.
     pub is_unchecked: bool,
+    /// Set if the installation descends from a restore, and so has an erasure ledger of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_installation: Option<InstallationId>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,4 +1,5 @@
-//! The erasure ledger beside a backup, which survives the loss of the data directory. All backups in one directory share it.
+//! The erasure ledger beside a backup, which survives the loss of the data directory. All backups in one directory share it,
+//! but a restored installation lists its erasures in files of other names.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -9,6 +10,7 @@ use std::time::SystemTime;
 use anyhow::Context;
 use features::privacy::{Ledger, LedgerEntry};
 use hubbub_config as config;
+use schema::InstallationId;
 use serde::{Deserialize, Serialize};
 
 use super::Location;
@@ -45,10 +47,15 @@ impl BackupLedger {
         }
     }
 
-    /// Where an installation that was restored from here lists its erasures, until it writes a backup here. They are kept apart, because
+    /// Where every restored installation lists its erasures, for restores of other installations' backups. They are kept apart, because
     /// only the operator knows whether it has replaced the original or is a copy.
     pub fn after_restore(&self) -> Self {
         self.named(AFTER_RESTORE)
+    }
+
+    /// Where a restored installation lists its erasures for restores of its own backups.
+    pub fn of_restored(&self, installation: InstallationId) -> Self {
+        self.named(&format!("erasures-{}.jsonl", installation.0))
     }
 
     pub(super) fn named(&self, name: &str) -> Self {

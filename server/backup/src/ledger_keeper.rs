@@ -14,9 +14,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use features::privacy::{Ledger, LedgerEntry};
 use hubbub_config::{self as config, Config};
-use schema::UserId;
-use schema::record::{ErasureRow, Record};
-use store::{Range, Records, outbound_pause};
+use schema::record::{ErasureRow, Installation, Record, Restored};
+use schema::{InstallationId, UserId};
+use store::{Range, Records, RecordsExt, outbound_pause};
 use tokio::sync::broadcast;
 use uuid::Uuid;
 
@@ -24,6 +24,8 @@ use super::{BackupLedger, Location};
 
 const LIST_FILE: &str = "backup-ledgers.json";
 const PAGE: usize = 500;
+/// A notice normally starts the update sooner.
+const INTERVAL: Duration = Duration::from_secs(600);
 const RETRY_AFTER: Duration = Duration::from_secs(30);
 /// An update reads every erasure, so a mass deletion pauses for this multiple of its duration before the next one.
 const PAUSE_FACTOR: u32 = 5;
@@ -60,17 +62,39 @@ impl LedgerKeeper {
         Ok(std::fs::File::open(data_dir)?.sync_all()?)
     }
 
-    /// Creates or completes the ledger beside a new backup, which was written with the settings `s3`.
+    /// The installation's ID, if it descends from a restore. It may then be a copy, so it must not add to the original's ledger.
+    pub(super) async fn restored_installation(&self) -> anyhow::Result<Option<InstallationId>> {
+        if self.records.get(Restored::key_of()).await?.is_none() {
+            return Ok(None);
+        }
+        Ok(self.records.fetch::<Installation>(Installation::key_of()).await?.map(|(installation, _)| installation.id))
+    }
+
+    /// Creates or completes the ledgers beside a new backup, which was written with the settings `s3`.
     pub(super) async fn start_beside(&self, backup: &Location, s3: &config::Backup) -> anyhow::Result<()> {
         let is_copy = self.config.is_trial() || outbound_pause::is_paused(&*self.records).await?;
         ensure!(!is_copy, "a trial copy, or one with paused outbound messages, keeps no ledger");
-        let ledger = BackupLedger::beside(backup, s3).context("every user can write to its parent directory; choose another")?;
-        let listed = ledger.read(s3).await?.unwrap_or_default();
-        let new = unlisted(&self.erasures().await?, &listed);
-        ledger.write(s3, listed, new).await?;
-        let is_reachable = matches!(ledger, BackupLedger::File(_)) || *s3 == self.config.backup_service();
+        let main = BackupLedger::beside(backup, s3).context("every user can write to its parent directory; choose another")?;
+        let ledgers = match self.restored_installation().await? {
+            Some(installation) => vec![main.after_restore(), main.of_restored(installation)],
+            None => vec![main.clone()],
+        };
+        let mut touched = vec![main.clone()];
+        touched.extend(ledgers.iter().filter(|ledger| **ledger != main).cloned());
+        for ledger in touched {
+            ledger.write(s3, ledger.read(s3).await?.unwrap_or_default(), Vec::new()).await?;
+        }
+        let is_reachable = matches!(main, BackupLedger::File(_)) || *s3 == self.config.backup_service();
+        // The erasures are read afterwards, so that a new one is either among them or finds the ledgers registered.
+        if is_reachable {
+            ledgers.iter().try_for_each(|ledger| Self::register(&self.config.node.data_dir, ledger.clone()))?;
+        }
+        let erasures = self.erasures().await?;
+        for ledger in &ledgers {
+            complete(ledger, s3, &erasures).await?;
+        }
         ensure!(is_reachable, "the server lacks this command's [backup] settings, so only the next backup will add them");
-        Self::register(&self.config.node.data_dir, ledger)
+        Ok(())
     }
 
     /// Skips a ledger that is gone: its backups were deleted, or their disk is not mounted.
@@ -83,18 +107,17 @@ impl LedgerKeeper {
         }
         let erasures = self.erasures().await?;
         let mut outcome = Ok(());
-        // Newest first, so that a restored installation that has since written a backup adds to the main ledger only.
-        for ledger in ledgers.iter().rev() {
+        for ledger in &ledgers {
             outcome = outcome.and(complete(ledger, &s3, &erasures).await);
         }
         outcome
     }
 
-    /// Updates the ledgers at every `interval` and after each of `notices`, until the future is dropped.
-    pub async fn follow(self, interval: Duration, mut notices: Option<broadcast::Receiver<String>>) {
+    /// Updates the ledgers periodically and after each of `notices`, until the future is dropped.
+    pub async fn follow<T: Clone + Send>(self, mut notices: broadcast::Receiver<T>) {
         loop {
             let started = Instant::now();
-            let mut wait = interval;
+            let mut wait = INTERVAL;
             match self.update().await {
                 Ok(()) => tokio::time::sleep((started.elapsed() * PAUSE_FACTOR).min(RETRY_AFTER)).await,
                 Err(error) => {
@@ -103,14 +126,9 @@ impl LedgerKeeper {
                     wait = Duration::ZERO;
                 }
             }
-            match &mut notices {
-                Some(notices) => {
-                    let _ = tokio::time::timeout(wait, notices.recv()).await;
-                    // The next update covers the notices that are waiting.
-                    *notices = notices.resubscribe();
-                }
-                None => tokio::time::sleep(wait).await,
-            }
+            let _ = tokio::time::timeout(wait, notices.recv()).await;
+            // The next update covers the notices that are waiting.
+            notices = notices.resubscribe();
         }
     }
 

@@ -102,6 +102,11 @@ impl Source {
         self.index.iter().flat_map(|index| &index.deleted).copied().collect()
     }
 
+    /// The installation that was backed up, if it descends from a restore.
+    pub fn restored_installation(&self) -> Option<schema::InstallationId> {
+        self.index.as_ref()?.restored_installation
+    }
+
     /// Makes up for a writer that lacked the key. Returns the warnings.
     async fn compare_with_records(&self, index: &Index, config: &Config, found: &mut Index) -> anyhow::Result<Vec<String>> {
         let plan = Plan::read(&self.directory, config).await?;

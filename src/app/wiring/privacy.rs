@@ -22,8 +22,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const POLLS_PER_LOG: u64 = 20;
 /// The last stage can depend on external services, so start-up waits for it only this long.
 const LAST_STAGE_WAIT: Duration = Duration::from_secs(60);
-/// A notice normally starts the update sooner.
-const BACKUP_LEDGER_INTERVAL: Duration = Duration::from_secs(600);
 
 pub struct Privacy {
     pub retention: Retention,
@@ -37,7 +35,7 @@ pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files, records: Arc
     let ledger = cx.config.privacy.ledger(&data_dir);
     ledger.add(entries_elsewhere(&*records, &data_dir).await?).await.context("privacy.ledger")?;
     let keeper = LedgerKeeper::of_node(records, cx.config);
-    cx.tasks.spawn(keeper.follow(BACKUP_LEDGER_INTERVAL, Some(host.subscribe(Ledger::TOPIC))).boxed());
+    cx.tasks.spawn(keeper.follow(host.subscribe(Ledger::TOPIC)).boxed());
 
     let accounts = Arc::new(ProfileData(auth.clone()));
     let mut personal_data = cx.personal_data.clone();

@@ -34,8 +34,16 @@ const HOLD_MS: u64 = 120_000;
 /// A scheduled message gets its job, is listed, is posted, leaves the list, and then loses its job. Reading the list, then the jobs and
 /// then the last blocks therefore finds it posted, or listed with its job. If it is both, its cmid keeps it from being posted twice.
 /// The other tables before the jobs also hold rows that would never finish without their job.
-const PENDING_WORK: [Table; 8] =
-    [Table::Erasures, Table::Exports, Table::Retention, Table::Reminders, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
+const PENDING_WORK: [Table; 8] = [
+    Table::Erasures,
+    Table::Exports,
+    Table::Retention,
+    Table::Reminders,
+    Table::ScheduledMessages,
+    Table::JobCursors,
+    Table::JobIndexes,
+    Table::Jobs,
+];
 
 /// Returns the tables to read while the journals are copied, and those to read afterwards, each in order. The first are projections, names
 /// that refer to rows read later, and pending work.

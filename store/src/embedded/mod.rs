@@ -39,7 +39,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::SlotId;
 use schema::record::{Key, Table};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, broadcast};
 
 pub use backup::{BackupSummary, check_manifest};
 pub use backup_rows::{backup_partitions, verify_backup, visit_backup_rows};
@@ -76,6 +76,7 @@ pub struct Embedded {
     backup: Mutex<Option<JoinHandle<()>>>,
     scrubber: Arc<scrub::Scrubber>,
     scrub_schedule: Mutex<Option<JoinHandle<()>>>,
+    erasures: broadcast::Sender<()>,
     /// Declared last, so that the lock is released after everything else has stopped.
     _lock: lock::Lock,
 }
@@ -124,12 +125,18 @@ impl Embedded {
             backup: Mutex::default(),
             scrubber,
             scrub_schedule: Mutex::default(),
+            erasures: broadcast::Sender::new(1),
             _lock: lock,
         })
     }
 
     pub fn folder(&self) -> &Path {
         &self.folder
+    }
+
+    /// Gets a notice after an account's erasure is first stored.
+    pub fn erasure_notices(&self) -> broadcast::Receiver<()> {
+        self.erasures.subscribe()
     }
 
     /// Returns whether the disk is nearly full. New content is then rejected until space is freed.
@@ -284,7 +291,14 @@ impl Records for Embedded {
         Box::pin(self.readers.read(move |tables| read::partitions(tables, &after, limit)))
     }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
-        Box::pin(async move { Ok(self.queue.submit(Op::Put { key, value, expect }).await?.put()) })
+        let is_new_erasure = key.table == Table::Erasures && expect == Expect::Absent;
+        Box::pin(async move {
+            let put = self.queue.submit(Op::Put { key, value, expect }).await?.put();
+            if is_new_erasure {
+                let _ = self.erasures.send(());
+            }
+            Ok(put)
+        })
     }
     fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::PutMany(writes)).await.map(drop) })
