@@ -5,6 +5,7 @@
 
 use schema::authz::Action;
 use schema::event::Message;
+use schema::level::Capability;
 use schema::refusal::Reason;
 use schema::rest::{CurrentMessage, ForwardMessage, ForwardedMessage};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -29,7 +30,10 @@ impl Sharing {
 
     /// The message to post to `target`, and the cmid that it must have. A retry must repeat `nonce`.
     pub async fn prepare(&self, user: UserId, target: RoomId, nonce: Cmid, request: ForwardMessage) -> Result<(Cmid, Message), Error> {
-        let reference = Reference { room: request.room, seq: request.seq, nonce };
+        if request.original && !self.host.supports(Capability::SafeDefaults) {
+            return Err(Reason::UpgradePending.into());
+        }
+        let reference = Reference { room: request.room, seq: request.seq, nonce, original: request.original };
         let cmid = reference.cmid(user, target);
         // A retry is acknowledged even if the original has gone since.
         if let Err(refusal) = self.check(user, target, reference).await

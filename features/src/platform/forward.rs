@@ -21,14 +21,18 @@ pub struct Reference {
     pub seq: u64,
     /// Distinguishes two forwards of one message.
     pub nonce: Cmid,
+    /// The message is a forward, and the reference passes over its comment to its original.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub original: bool,
 }
 
 impl Reference {
     /// A reference counts only in a message with this cmid. A hook, an import or a bot that copies `custom` therefore cannot make a user
     /// forward anything.
     pub fn cmid(&self, forwarder: UserId, target: RoomId) -> Cmid {
-        let Self { room, seq, nonce } = self;
-        derive_cmid(&[b"forward", forwarder.as_bytes(), target.as_bytes(), room.as_bytes(), &seq.to_be_bytes(), nonce.as_bytes()])
+        let Self { room, seq, nonce, original } = self;
+        let kind: &[u8] = if *original { b"forward original" } else { b"forward" };
+        derive_cmid(&[kind, forwarder.as_bytes(), target.as_bytes(), room.as_bytes(), &seq.to_be_bytes(), nonce.as_bytes()])
     }
 
     pub fn message(&self, comment: Option<String>) -> Result<Message, Error> {
@@ -67,7 +71,9 @@ pub async fn read(host: &Host, user: UserId, room: RoomId, seq: u64) -> Result<O
 pub async fn resolve(host: &Host, mut forwarder: UserId, mut reference: Reference) -> Result<Option<CurrentMessage>, Error> {
     for _ in 0..HOPS_MAX {
         match read(host, forwarder, reference.room, reference.seq).await? {
-            Some((message, Some(next))) if message.text == FALLBACK_TEXT => (forwarder, reference) = (message.user, next),
+            Some((message, Some(next))) if reference.original || message.text == FALLBACK_TEXT => {
+                (forwarder, reference) = (message.user, next);
+            }
             found => return Ok(found.map(|(message, _)| message)),
         }
     }

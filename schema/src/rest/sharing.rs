@@ -15,6 +15,9 @@ request_bodies! {
         /// A comment.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         text: Option<String>,
+        /// If the message is a forward with a comment: forward what it shows, instead of the comment.
+        #[serde(default)]
+        original: bool,
     }
 }
 
