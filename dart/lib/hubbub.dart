@@ -3,9 +3,10 @@ library;
 
 export 'src/client.dart';
 export 'src/credentials.dart' show Credentials, TokenProvider, ValueStore;
-export 'src/events.dart' hide readEvent, readHistory;
+export 'src/events.dart';
 export 'src/exception.dart' show HubbubException;
-export 'src/io_transport.dart';
 export 'src/model.dart';
 export 'src/notices.dart' hide readNotices;
-export 'src/transport.dart';
+export 'src/platform/io.dart' if (dart.library.js_interop) 'src/platform/web.dart' hide openTransport;
+export 'src/transport.dart' hide OwnedTransport;
+export 'src/wire.dart' show systemUser;

@@ -1,7 +1,8 @@
-// What the conformance suite does not cover. web/e2e/clients/dart.test.ts runs each case against a node.
+// What the conformance suite does not cover. web/e2e/clients/dart-package.test.ts runs each case against a node.
 // A case also fails if a closed client leaves a timer or socket behind, because the program then never exits.
 
 import 'dart:async';
+import 'dart:convert';
 
 import 'package:hubbub/hubbub.dart';
 
@@ -31,6 +32,9 @@ final _cases = <String, Future<void> Function(Fixture)>{
     expect(page.messages.texts, ['first', 'answer']);
     expect([page.messages.first.custom?['n'], page.messages.last.reply, page.before], [1, seq, null]);
     expect(page.reactions[seq], {'👍': 2});
+    final saved = Message.fromJson(page.messages.first.toJson());
+    expect([saved.edited, saved.reactions.single.users.contains(await ben.user)], [true, true]);
+    expect(saved.copyWith(text: 'first'), page.messages.first);
     await until(() async => (await ben.inbox()).rooms.firstOrNull?.lastMessage?.text == 'answer');
     await ben.markRead(page.messages.last);
     await until(() async => (await ben.inbox(unread: true)).rooms.isEmpty);
@@ -77,20 +81,73 @@ final _cases = <String, Future<void> Function(Fixture)>{
     final Fixture(:ada, :ben, :room) = fixture;
     final events = ada.events.record();
     final states = ada.states.map((state) => state.name).record();
-    ada
-      ..pause()
-      ..reconnect();
+    await ada.pause();
+    ada.reconnect();
     final sent = ada.send(room, 'queued');
     await ben.send(room, 'missed');
     expect([events.texts.length, (await ada.pending()).single.content['text']], [0, 'queued']);
-    ada
-      ..resume()
-      ..pause()
-      ..resume();
-    await sent;
+    ada.resume();
+    // It waits for the send, and the next call cancels it.
+    final pausing = ada.pause();
+    ada.resume();
+    await [sent, pausing].wait;
     await until(() => events.texts.length == 2);
     expect(events.texts, ['missed', 'queued']);
-    expect(states, ['paused', 'connecting', 'paused', 'connecting', 'connected']);
+    expect(states, ['paused', 'connecting', 'connected']);
+  },
+
+  'a pause first sends what is queued, but does not wait for ever': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    final client = fixture.client(outbox: MemoryStore(), transport: transport);
+    for (final text in ['on my', 'way']) {
+      client.send(room, text).ignore();
+    }
+    await until(() async {
+      await client.pause();
+      if ((await client.pending()).isEmpty) return true;
+      // A slow machine can take longer to sign in than a pause waits.
+      client.resume();
+      return false;
+    });
+    expect(
+      [client.state.name, (await ben.history(room)).messages.texts],
+      [
+        'paused',
+        ['on my', 'way'],
+      ],
+    );
+    transport.isDeaf = true;
+    client.resume();
+    client.send(room, 'stranded').ignore();
+    await client.pause();
+    expect([client.state.name, (await client.pending()).length], ['paused', 1]);
+  },
+
+  'saved changes of positions add up to the positions': (fixture) async {
+    final Fixture(:ada, :ben, :room) = fixture;
+    final group = await ben.createGroup(members: [await ada.user]);
+    final events = ada.events.record();
+    await until(() => ada.positions!.rooms.containsKey(group));
+    expect(ada.takePositionChanges()!.rooms.keys.toSet().containsAll([room, group]), true);
+    await until(() => events.length == 2);
+    ada.takePositionChanges();
+    final seq = await ben.send(room, 'hello');
+    await until(() => events.texts.isNotEmpty);
+    expect(ada.takePositionChanges()!.rooms, {room: seq});
+    await ada.leave(group);
+    await until(() => events.length == 4);
+    expect(ada.takePositionChanges()!.rooms, {group: null});
+  },
+
+  'a client stops when the server keeps refusing its access token': (fixture) async {
+    String part(Object json) => base64Url.encode(utf8.encode(jsonEncode(json))).replaceAll('=', '');
+    final claims = {'aud': 'hubbub', 'login': systemUser, 'sub': systemUser, 'iat': 0, 'exp': 600};
+    var calls = 0;
+    Future<String> otherServersToken() async => '${part({'typ': 'at+jwt'})}.${part(claims)}.${part(++calls)}';
+    expect(
+      [await failureOf(fixture.client(credentials: Credentials.token(otherServersToken)).user), calls],
+      ['token_expired', 3],
+    );
   },
 
   'a stored outbox is sent once after a crash, and only by its user': (fixture) async {
@@ -145,9 +202,13 @@ final _cases = <String, Future<void> Function(Fixture)>{
     expect((await next.events.take(texts.length - 10).toList()).texts, texts.sublist(10));
   },
 
-  'an upload resumes after a broken request': (fixture) async {
+  'an upload resumes after a broken request, and adapts to the size limit of a proxy': (fixture) async {
     final Fixture(:ben, :room, :transport) = fixture;
-    final client = fixture.client(transport: transport..cuts = 1);
+    final client = fixture.client(
+      transport: transport
+        ..cuts = 1
+        ..bodyLimit = 300000,
+    );
     final bytes = List.generate(1500000, (index) => index % 251);
     final progress = <int>[];
     final file = await client.upload(
@@ -190,8 +251,8 @@ final _cases = <String, Future<void> Function(Fixture)>{
     final retries = second.notices.where((notice) => notice is Retrying).record();
     second
       ..reportAttention(active: true)
-      ..reportAttention(active: false)
-      ..pause();
+      ..reportAttention(active: false);
+    await second.pause();
     await until(() => fixture.transport.methods.where((method) => method == 'PUT').length == 2);
     second.send(fixture.room, 'discarded').ignore();
     await second.signOut();
@@ -223,7 +284,7 @@ final _cases = <String, Future<void> Function(Fixture)>{
     final store = MemoryStore();
     final client = fixture.client(outbox: store);
     await client.user;
-    client.pause();
+    await client.pause();
     final sent = failureOf(client.send(fixture.room, 'private'));
     await client.request('POST', '/v1/auth/logout', body: {});
     client.resume();
@@ -238,7 +299,7 @@ final _cases = <String, Future<void> Function(Fixture)>{
     final urls = [url, url.replace(host: 'localhost')];
     final client = HubbubClient(urls, Credentials.password(fixture.adaName, password), transport: transport);
     await client.user;
-    client.pause();
+    await client.pause();
     transport.deadHost = transport.hosts.last;
     expect(await failureOf(client.request('GET', '/v1/me')), 'offline');
     expect(await failureOf(client.request('GET', '/v1/me')), 'none');
@@ -265,7 +326,7 @@ final _cases = <String, Future<void> Function(Fixture)>{
     final store = MemoryStore();
     final client = fixture.client(outbox: store);
     await client.user;
-    client.pause();
+    await client.pause();
     final results = [
       for (final text in ['regretted', 'meant']) failureOf(client.send(room, text)),
     ];
@@ -274,9 +335,7 @@ final _cases = <String, Future<void> Function(Fixture)>{
     expect(await client.withdraw(regretted.cmid), false);
     client.resume();
     await client.states.firstWhere((state) => state == ClientState.connected);
-    client.pause();
     expect(await client.withdraw(meant.cmid), false);
-    client.resume();
     expect(await results.wait, ['withdrawn', 'none']);
     expect((await ben.history(room)).messages.texts, ['meant']);
   },
@@ -309,7 +368,7 @@ final _cases = <String, Future<void> Function(Fixture)>{
 
     await ben.react(room, b, '👍');
     await until(() => notices.whereType<ReactionTotals>().any((totals) => totals.reactions[b]?['👍'] == 1));
-    ada.pause();
+    await ada.pause();
     expect(await ada.sendFloatingReactions(room, {'🎉': 1}), false);
     await ben.react(room, b, '👍', on: false);
     notices.clear();

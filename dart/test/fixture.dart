@@ -75,7 +75,8 @@ final class Fixture {
   /// The outbox of a client that closed before it could send [text].
   Future<MemoryStore> storedSend(String room, String text) async {
     final store = MemoryStore();
-    final earlier = client(outbox: store)..pause();
+    final earlier = client(outbox: store);
+    await earlier.pause();
     earlier.send(room, text).ignore();
     await earlier.close();
     return store;
@@ -120,6 +121,9 @@ final class FaultyTransport implements Transport {
   /// Upload requests of which only half arrives.
   int cuts = 0;
 
+  /// Larger requests get a proxy's error page.
+  int? bodyLimit;
+
   @override
   Future<TransportResponse> send(
     String method,
@@ -130,6 +134,7 @@ final class FaultyTransport implements Transport {
   }) async {
     methods.add(method);
     if (url.host == deadHost) throw StateError('the connection was refused');
+    if (body.length > (bodyLimit ?? body.length)) return (status: 413, headers: <String, String>{}, body: <int>[]);
     final isCut = method == 'PATCH' && cuts-- > 0;
     final response = await real.send(
       method,

@@ -37,7 +37,14 @@ final class _Participant {
   _Participant(Json start)
     : _name = start['client'],
       _hasChanges = start['changes'] == true,
-      client = HubbubClient((start['urls'] as List<Object?>).cast<String>().map(Uri.parse), _credentials(start));
+      client = HubbubClient(
+        (start['urls'] as List<Object?>).cast<String>().map(Uri.parse),
+        _credentials(start),
+        resumeFrom: switch (start['positions']) {
+          final Json saved => Positions.fromJson(saved),
+          _ => null,
+        },
+      );
 
   final HubbubClient client;
   final Object? _name;
@@ -64,7 +71,8 @@ final class _Participant {
         final page = await client.history(room, before: command['before'] as int?, limit: limit);
         return {
           'messages': [
-            for (final message in page.messages) {..._header(message), ..._content(message)},
+            for (final message in page.messages)
+              {..._header(message), ..._content(message), if (command['details'] == true) ..._details(message)},
           ],
           'before': page.before,
         };
@@ -86,6 +94,12 @@ final class _Participant {
         await client.markRead(_received[(room, seq)]!);
       case {'op': 'unsubscribe', 'room': final String room}:
         client.unsubscribe(room);
+      case {'op': 'positions'}:
+        return {'positions': client.positions};
+      case {'op': 'pause'}:
+        await client.pause();
+      case {'op': 'resume'}:
+        client.resume();
       case {'op': 'stop'}:
         await client.close();
       default:
@@ -95,6 +109,9 @@ final class _Participant {
   }
 
   void _event(RoomEvent event) {
+    if (event is MembersChanged && event.roles.containsKey(_user) && event.roles[_user] == null) {
+      _emit('removed', {'room': event.room});
+    }
     if (event is! Message && !_hasChanges) return;
     void emit(String kind, Json fields) => _emit(kind, {..._header(event), ...fields});
     switch (event) {
@@ -117,6 +134,8 @@ final class _Participant {
         _emit('read', {'room': room, 'user': user, 'seq': read});
       case RoomSignal(:final room, :final user, :final kind, :final data):
         _emit('signal', {'room': room, 'user': user, 'kind': kind, 'data': data});
+      case Unsubscribed(:final room, reason: 'removed'):
+        _emit('removed', {'room': room});
       case Refused(:final cause):
         _emit('refused', {'code': cause.code});
       case Typing(:final room, :final users):
@@ -158,6 +177,11 @@ Json _content(Message message) => {
   'custom': ?message.custom,
   if (message.imported) 'imported': true,
   if (message.silent) 'silent': true,
+};
+
+Json _details(Message message) => {
+  'edited': message.edited,
+  'reactions': {for (final (:emoji, :users) in message.reactions) emoji: users},
 };
 
 void _write(Json line) => stdout.add(utf8.encode('${jsonEncode(line)}\n'));

@@ -10,6 +10,8 @@ import 'socket.dart';
 import 'transport.dart';
 import 'wire.dart';
 
+final _jwt = RegExp(r'^[\w-]+\.[\w-]+\.[\w-]*$');
+
 /// Uses the wall clock, because a phone's monotonic clock stops while it sleeps.
 final class _Token {
   _Token(this.value, int seconds) : _expiry = DateTime.now().add(Duration(seconds: seconds));
@@ -120,18 +122,19 @@ final class Authenticator {
     return (_access = _Token(tokens.get('access'), tokens.get('expires_in_s'))).value;
   }
 
-  Future<Json> _fromProvider(TokenProvider provider) async {
+  /// A refused JWT may have just expired, so the provider is asked once more.
+  Future<Json> _fromProvider(TokenProvider provider, {bool isRepeat = false}) async {
     final token = (await _scope.wait(callback('the token provider', provider), callTimeout)).trim();
     try {
       return _readAccessToken(token) ?? await _post(_scope, 'exchange', {'token': token});
     } on HubbubException catch (error) {
-      if (error.temporary || const {'forbidden', 'login_revoked', 'closed'}.contains(error.code)) rethrow;
-      throw HubbubException(
-        'callback_failed',
-        "the server refused the provider's token",
-        temporary: true,
-        cause: error,
-      );
+      if (error.temporary || _scope.hasEnded) rethrow;
+      // Usually an error page of the application's backend.
+      if (!_jwt.hasMatch(token)) {
+        throw HubbubException('callback_failed', 'the token provider returned no token', temporary: true, cause: error);
+      }
+      if (isRepeat || !error.isRefusedToken) rethrow;
+      return _fromProvider(provider, isRepeat: true);
     }
   }
 

@@ -12,9 +12,10 @@ import 'delivery.dart';
 import 'events.dart';
 import 'exception.dart';
 import 'http.dart';
-import 'io_transport.dart';
+import 'message_log.dart';
 import 'model.dart';
 import 'notices.dart';
+import 'platform/io.dart' if (dart.library.js_interop) 'platform/web.dart' show openTransport;
 import 'scope.dart';
 import 'session.dart';
 import 'subscriptions.dart';
@@ -26,7 +27,7 @@ import 'wire.dart';
 ///
 /// Calls wait while the client is offline, and retry temporary errors. They fail with a [HubbubException] after a
 /// permanent error or [close], and with an [ArgumentError] for an invalid argument.
-final class HubbubClient {
+class HubbubClient {
   /// Starts to connect to one of [urls], the HTTP base URLs of the nodes.
   ///
   /// [outbox] keeps unconfirmed sends for this user's next client. [resumeFrom] is an earlier client's [positions];
@@ -39,7 +40,7 @@ final class HubbubClient {
     Transport? transport,
   }) : _addresses = Addresses(urls) {
     final isAnonymous = credentials is AnonymousCredentials;
-    transport ??= _ownTransport = IoTransport();
+    transport ??= (_ownTransport = openTransport()).transport;
     _authenticator = Authenticator(
       credentials,
       Http(transport, _addresses, (node) => _connection.requestFailed(node)),
@@ -62,7 +63,7 @@ final class HubbubClient {
   late final Session _session;
   late final Connection _connection;
   late final _attention = Attention(_authenticator, _scope, _session.retrying);
-  IoTransport? _ownTransport;
+  OwnedTransport? _ownTransport;
   Future<void>? _closing;
 
   /// The user's ID, after the first connection. Fails if signing in does, for example with `wrong_password`.
@@ -87,6 +88,9 @@ final class HubbubClient {
 
   /// How far [events] has come, including the event that the listener is handling. Null until that is known.
   Positions? get positions => _session.delivery.positions;
+
+  /// The part of [positions] that may have changed since the last call, for saving them after every event in many rooms.
+  PositionChanges? takePositionChanges() => _session.delivery.takePositionChanges();
 
   /// The unconfirmed sends, oldest first, including those that an earlier client stored.
   Future<List<PendingSend>> pending() => _session.outbox.pending();
@@ -300,7 +304,9 @@ final class HubbubClient {
   }
 
   /// Closes the socket until [resume]. Calls that need it wait, and REST calls still work.
-  void pause() => _connection.pause();
+  ///
+  /// If sends are [pending], the client first waits up to 5 s for the server to confirm them.
+  Future<void> pause() => _connection.pause();
 
   /// Ends a [pause]. The client then delivers what it has missed, and sends what is pending.
   void resume() => _connection.resume();
@@ -313,7 +319,7 @@ final class HubbubClient {
     _requireUser();
     final wasPaused = state == ClientState.paused;
     // Otherwise the server would close the socket, and `events` would end with an error.
-    pause();
+    _connection.pauseNow();
     try {
       await _authenticator.signOut();
     } on HubbubException {

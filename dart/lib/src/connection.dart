@@ -13,6 +13,15 @@ import 'transport.dart';
 
 const _interrupted = HubbubException('offline', 'the application ended the connection', temporary: true);
 
+/// How long a pause waits for the outbox. A phone lets an app run for about this long after it leaves the screen.
+const _pauseWait = Duration(seconds: 5);
+
+/// A connection that lasts this long resets the back-off, even if it brought nothing new.
+const _stableAfter = Duration(seconds: 10);
+
+/// How often in a row a token that `hello` refused is replaced.
+const _renewalsMax = 2;
+
 /// Keeps one socket open for the session.
 final class Connection {
   Connection(this._transport, this._addresses, this._authenticator, this._session, this._scope) {
@@ -29,7 +38,12 @@ final class Connection {
   Completer<void> _wake = Completer();
   Socket? _socket;
   int _failures = 0;
+  int _refusals = 0;
   bool _isMoving = false;
+  final _uptime = Stopwatch();
+
+  /// The pause that waits for the outbox.
+  Future<void>? _pausing;
 
   /// Throws the first permanent error, or the reason for which the scope has ended.
   Future<Never> run() async {
@@ -42,18 +56,44 @@ final class Connection {
         continue;
       }
       final socket = _socket = Socket(_session.receive);
+      final progress = _session.delivery.progress;
       final error = await _serve(socket);
+      final wasStable = socket.isEstablished && _uptime.elapsed >= _stableAfter;
+      if (wasStable || _session.delivery.progress > progress) _failures = 0;
       if (state == ClientState.connected) _enter(ClientState.connecting);
-      if (error.code == 'token_expired') _authenticator.invalidate();
+      if (error.code == 'token_expired') {
+        _authenticator.invalidate();
+        if (++_refusals > _renewalsMax) throw HubbubException(error.code, error.detail);
+      }
       if (error.code == 'login_revoked') await _authenticator.forget(error);
       if (!error.temporary) throw error;
       if (error != _interrupted && !_session.isIdle) await _backOff(error, wasServed: socket.isEstablished);
     }
   }
 
-  void pause() => _interrupt(ClientState.paused);
+  /// Pauses once the outbox is empty, or after [_pauseWait].
+  Future<void> pause() {
+    if (state == ClientState.paused || _scope.hasEnded || _session.outbox.isEmpty) {
+      pauseNow();
+      return Future.value();
+    }
+    if (_pausing case final pausing?) return pausing;
+    // The next attempt after a back-off would come too late.
+    if (state != ClientState.connected && !_wake.isCompleted) _wake.complete();
+    late final Future<void> pausing;
+    pausing = _scope.wait(_session.outbox.emptied, _pauseWait).onError<HubbubException>((_, _) {}).then((_) {
+      if (_pausing == pausing) pauseNow();
+    });
+    return _pausing = pausing;
+  }
+
+  void pauseNow() {
+    _pausing = null;
+    _interrupt(ClientState.paused);
+  }
 
   void resume() {
+    _pausing = null;
     if (state == ClientState.paused) _interrupt(ClientState.connecting);
   }
 
@@ -89,7 +129,10 @@ final class Connection {
   }
 
   void _established(Socket socket) {
-    _failures = 0;
+    _refusals = 0;
+    _uptime
+      ..reset()
+      ..start();
     _enter(ClientState.connected);
     if (!_session.isAnonymous) background(_authenticator.renewResumeTokens(socket));
   }
@@ -128,7 +171,7 @@ final class Connection {
     } else {
       _session.retrying(error);
       _addresses.hold(error);
-      final delay = backoff(wasServed ? 0 : _failures++, firstMs: 500, maxMs: 30000);
+      final delay = backoff(_failures++, firstMs: 500, maxMs: 30000);
       await _scope.sleep(_addresses.advance() + delay, _wake);
     }
   }

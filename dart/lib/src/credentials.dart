@@ -1,6 +1,8 @@
 // The ways to sign in, and the storage that an application provides.
 
 /// Returns a token. It is retried with back-off if it throws or takes over 10 s.
+///
+/// If the server keeps refusing its tokens, the client closes with the server's error.
 typedef TokenProvider = Future<String> Function();
 
 /// Keeps one value across restarts, for one client at a time. A call that throws is retried.

@@ -104,6 +104,7 @@ final class Delivery {
         ..cursor = seq
         ..memberAt = seq,
     );
+    _moved.addAll(_rooms.keys);
   }
 
   /// The events that the listener has yet to receive.
@@ -116,12 +117,31 @@ final class Delivery {
   String? _user;
   int _eventCount = 0;
 
-  Positions? get positions {
-    final cursors = _cursors(_rooms.values);
-    for (final event in queue) {
-      if (cursors[event.room] case final seq?) cursors[event.room] = min(seq, event.seq - 1);
-    }
-    return _installation == null ? null : Positions(_installation!, cursors);
+  /// Halves when a connection ends during a fetch, in case the page was too large for the network. Each page doubles it.
+  int _pageLimit = pageSize;
+
+  /// The rooms whose position may have changed since [takePositionChanges].
+  final _moved = <String>{};
+
+  /// Rises with every new event and with every step of a search.
+  int progress = 0;
+
+  int get fetchesMax => _pageLimit == pageSize ? 4 : 1;
+
+  Positions? get positions => _installation == null ? null : Positions(_installation!, _delivered(_rooms.values));
+
+  PositionChanges? takePositionChanges() {
+    if (_installation == null) return null;
+    final positions = _delivered(_moved.map((id) => _rooms[id]).nonNulls);
+    final rooms = {for (final id in _moved) id: positions[id]};
+    _moved.clear();
+    return (installation: _installation!, rooms: rooms);
+  }
+
+  /// Removes the next event from [queue], for the listener.
+  RoomEvent take() {
+    _moved.add(queue.first.room);
+    return queue.removeFirst();
   }
 
   bool isMember(String id) => _rooms[id]?.isMember ?? false;
@@ -147,11 +167,17 @@ final class Delivery {
   }
 
   /// [since] is a server time before any join that the client has not been told about.
-  void ready(Json frame, DateTime? since) {
+  /// Returns the rooms that the user has lost since the last connection.
+  List<String> ready(Json frame, DateTime? since) {
     final heads = {for (final state in frame.list<Json>('rooms')) state.room: state.head};
     final startsAtHead = _adopt(frame.get('installation'));
     _user = frame.get('user');
-    _rooms.values.where((room) => !heads.containsKey(room.id)).forEach(_endMembership);
+    final absent = _rooms.values.where((room) => !heads.containsKey(room.id));
+    final lost = [
+      for (final room in absent)
+        if (room.isMember && !room.isViewer) room.id,
+    ];
+    absent.forEach(_endMembership);
     for (final MapEntry(key: id, value: head) in heads.entries) {
       if (startsAtHead) {
         _room(id)
@@ -160,6 +186,7 @@ final class Delivery {
       }
       joined(id, head, since, isReplayed: _resumed.contains(id));
     }
+    return lost;
   }
 
   void joined(String id, int head, DateTime? since, {bool isReplayed = false}) {
@@ -168,6 +195,7 @@ final class Delivery {
       room.search = JoinSearch(_user, since, room.cursor);
       room.removedAt = null;
     }
+    _moved.add(id);
     room.memberAt = head;
     room.head = max(room.head, head);
     _want(room, isReplayed ? 0 : head);
@@ -187,7 +215,7 @@ final class Delivery {
     if (snapshot['start'] == 'resumed') {
       // Every seq between the replayed events is a reaction.
       var first = snapshot.get<int>('from');
-      for (final replayed in snapshot.list<Json>('events').map(readEvent)) {
+      for (final replayed in snapshot.list<Json>('events').map(RoomEvent.fromJson)) {
         skipReactions(room.id, first, replayed.seq - 1);
         event(replayed);
         first = replayed.seq + 1;
@@ -217,6 +245,7 @@ final class Delivery {
 
   void event(RoomEvent event) {
     final room = _room(event.room)..lastActive = ++_eventCount;
+    if (event.seq > room.head) progress++;
     if (event.seq == room.next && queue.length < _queueMax) {
       _advance(room, [event]);
     } else if (event.seq > room.cursor && room.held.length < _heldMax) {
@@ -249,7 +278,7 @@ final class Delivery {
         request: {
           'room': room.id,
           if (search == null) 'after': room.cursor else 'before': ?search.before,
-          'limit': pageSize,
+          'limit': _pageLimit,
         },
       );
     }
@@ -258,7 +287,10 @@ final class Delivery {
 
   void fetched(Fetch fetch, Json page) {
     final (:room, :search, :request) = fetch;
-    final events = page.list<Json>('events').map(readEvent).toList();
+    final events = page.list<Json>('events').map(RoomEvent.fromJson).toList();
+    _pageLimit = min(pageSize, _pageLimit * 2);
+    _moved.add(room.id);
+    if (search != null && events.isNotEmpty) progress++;
     if (search == null && page.get<int>('to') >= page.head) room.isBehind = false;
     if (search?.read(events) case final start? when search == room.search) {
       room.search = null;
@@ -276,6 +308,7 @@ final class Delivery {
   }
 
   void disconnected() {
+    if (_rooms.values.any((room) => room.isBusy)) _pageLimit = max(1, _pageLimit ~/ 2);
     _due.clear();
     for (final room in _rooms.values) {
       room
@@ -288,6 +321,14 @@ final class Delivery {
 
   RoomStream _room(String id) => _rooms[id] ??= RoomStream(id);
 
+  Map<String, int> _delivered(Iterable<RoomStream> rooms) {
+    final cursors = _cursors(rooms);
+    for (final event in queue) {
+      if (cursors[event.room] case final seq?) cursors[event.room] = min(seq, event.seq - 1);
+    }
+    return cursors;
+  }
+
   // A client that continues during an absence has to see the removal again.
   Map<String, int> _cursors(Iterable<RoomStream> rooms) => {
     for (final room in rooms)
@@ -299,6 +340,7 @@ final class Delivery {
     if (_installation == installation) return false;
     if (_installation != null) _onReset();
     _installation = installation;
+    _moved.addAll(_rooms.keys);
     _rooms.clear();
     _due.clear();
     queue.clear();
@@ -314,6 +356,7 @@ final class Delivery {
       room.held.clear();
     }
     room.memberAt = null;
+    _moved.add(room.id);
   }
 
   void _want(RoomStream room, int seq) {
@@ -335,6 +378,8 @@ final class Delivery {
   void _accept(RoomStream room, RoomEvent event) {
     if (event.seq != room.next) return;
     room.cursor = event.seq;
+    _moved.add(room.id);
+    progress++;
     final isMember = _membership(event, _user);
     if (isMember == true) room.removedAt = null;
     final isVisible = room.removedAt == null || room.isViewer;

@@ -5,13 +5,22 @@ import 'wire.dart';
 
 /// A message, or a change to a room or its messages.
 sealed class RoomEvent {
-  RoomEvent._(Json event)
-    : room = event.room,
-      seq = event.seq,
-      ordinal = event.get('ordinal'),
-      storedAt = event.time('at'),
-      user = event.get('user'),
-      cmid = event.get('cmid');
+  const RoomEvent._(this.room, this.seq, this.ordinal, this.storedAt, this.user, this.cmid);
+
+  RoomEvent._read(Json event)
+    : this._(event.room, event.seq, event.get('ordinal'), event.time('at'), event.get('user'), event.get('cmid'));
+
+  /// Reads an event in the protocol's form, for example to make one in a test.
+  factory RoomEvent.fromJson(Map<String, Object?> event) => switch (event['body']) {
+    {'message': Json()} => Message.fromJson(event),
+    {'edit': final Json body} || {'edit_custom': final Json body} => MessageEdited._(event, body),
+    {'delete': final Json body} => MessageDeleted._(event, body),
+    {'react': final Json body} => ReactionChanged._(event, body),
+    {'created': final Json body} => MembersChanged._(event, body.list('members')),
+    {'member': final Json body} => MembersChanged._(event, [body]),
+    {'history_dropped': final Json body} => HistoryDropped._(event, body),
+    _ => OtherEvent._(event),
+  };
 
   final String room;
 
@@ -34,17 +43,51 @@ sealed class RoomEvent {
   final String cmid;
 }
 
-final class Message extends RoomEvent {
+/// The users who have reacted to a message with one emoji, the earliest first.
+typedef Reaction = ({String emoji, List<String> users});
+
+/// A message. In `events` it is as it was posted; in a page or a timeline, its later changes are applied.
+class Message extends RoomEvent {
+  const Message({
+    required String room,
+    required int seq,
+    required String user,
+    required DateTime storedAt,
+    required this.text,
+    int ordinal = 0,
+    String cmid = nilId,
+    this.reply,
+    this.thread,
+    this.custom,
+    this.attachments = const [],
+    this.encrypted = false,
+    this.silent = false,
+    this.edited = false,
+    this.pinned = false,
+    this.reactions = const [],
+    DateTime? originalTime,
+  }) : _originalTime = originalTime,
+       super._(room, seq, ordinal, storedAt, user, cmid);
+
+  /// Reads the result of [toJson], or a message event in the protocol's form.
+  Message.fromJson(Map<String, Object?> json) : this._(json, json.get<Json>('body').get('message'));
+
   Message._(super.event, Json body)
     : text = body.get<String?>('text') ?? '',
       reply = body.get('reply'),
       thread = body.get<Json?>('thread')?.get('root'),
-      custom = body.get('custom'),
-      attachments = body.list<Json>('attachments').map(Attachment.fromJson).toList(),
+      custom = frozen(body.get('custom')),
+      attachments = List.unmodifiable(body.list<Json>('attachments').map(Attachment.fromJson)),
       encrypted = body['encrypted'] != null,
       silent = body['silent'] == true,
+      edited = event['edited'] == true,
+      pinned = event['pinned'] == true,
+      reactions = List.unmodifiable([
+        for (final reaction in event.list<Json>('reactions'))
+          (emoji: reaction.get<String>('emoji'), users: List<String>.unmodifiable(reaction.list<String>('users'))),
+      ]),
       _originalTime = body.get<Json?>('origin')?.time('at'),
-      super._();
+      super._read();
 
   /// Markdown. It can be empty if there are attachments or custom data.
   final String text;
@@ -62,6 +105,13 @@ final class Message extends RoomEvent {
 
   /// Whether the backend sent it without an unread count or a notification.
   final bool silent;
+
+  /// Whether the text was edited.
+  final bool edited;
+  final bool pinned;
+
+  /// The oldest first. A viewer of an open room gets only counts, in [HistoryPage.reactions].
+  final List<Reaction> reactions;
   final DateTime? _originalTime;
 
   /// Whether it comes from another system's history. A bot should not answer it.
@@ -69,23 +119,76 @@ final class Message extends RoomEvent {
 
   @override
   DateTime get at => _originalTime ?? storedAt;
+
+  Message copyWith({
+    String? text,
+    Map<String, Object?>? custom,
+    bool? edited,
+    bool? pinned,
+    List<Reaction>? reactions,
+  }) => Message(
+    room: room,
+    seq: seq,
+    user: user,
+    storedAt: storedAt,
+    text: text ?? this.text,
+    ordinal: ordinal,
+    cmid: cmid,
+    reply: reply,
+    thread: thread,
+    custom: custom ?? this.custom,
+    attachments: attachments,
+    encrypted: encrypted,
+    silent: silent,
+    edited: edited ?? this.edited,
+    pinned: pinned ?? this.pinned,
+    reactions: reactions ?? this.reactions,
+    originalTime: _originalTime,
+  );
+
+  Map<String, Object?> toJson() => {
+    'room': room,
+    'seq': seq,
+    'ordinal': ordinal,
+    'at': storedAt.millisecondsSinceEpoch,
+    'user': user,
+    'cmid': cmid,
+    'body': {
+      'message': {
+        'text': text,
+        'reply': ?reply,
+        if (thread != null) 'thread': {'root': thread},
+        'custom': ?custom,
+        if (attachments.isNotEmpty) 'attachments': [for (final attachment in attachments) attachment.toJson()],
+        if (encrypted) 'encrypted': true,
+        if (silent) 'silent': true,
+        if (imported) 'origin': {'at': at.millisecondsSinceEpoch},
+      },
+    },
+    if (edited) 'edited': true,
+    if (pinned) 'pinned': true,
+    if (reactions.isNotEmpty)
+      'reactions': [
+        for (final (:emoji, :users) in reactions) {'emoji': emoji, 'users': users},
+      ],
+  };
 }
 
 /// The message whose `seq` is [target] has a new [text] or new [custom] data. A null field is unchanged.
-final class MessageEdited extends RoomEvent {
+class MessageEdited extends RoomEvent {
   MessageEdited._(super.event, Json body)
     : target = body.get('target'),
       text = body.get('text'),
-      custom = body.get('custom'),
-      super._();
+      custom = frozen(body.get('custom')),
+      super._read();
 
   final int target;
   final String? text;
   final Map<String, Object?>? custom;
 }
 
-final class MessageDeleted extends RoomEvent {
-  MessageDeleted._(super.event, Json body) : target = body.get('target'), reason = body.get('reason'), super._();
+class MessageDeleted extends RoomEvent {
+  MessageDeleted._(super.event, Json body) : target = body.get('target'), reason = body.get('reason'), super._read();
 
   final int target;
 
@@ -93,12 +196,12 @@ final class MessageDeleted extends RoomEvent {
   final String? reason;
 }
 
-final class ReactionChanged extends RoomEvent {
+class ReactionChanged extends RoomEvent {
   ReactionChanged._(super.event, Json body)
     : target = body.get('target'),
       emoji = body.get('emoji'),
       on = body.get('on'),
-      super._();
+      super._read();
 
   final int target;
   final String emoji;
@@ -108,25 +211,25 @@ final class ReactionChanged extends RoomEvent {
 }
 
 /// The room was created, or a member joined, left or changed their role.
-final class MembersChanged extends RoomEvent {
+class MembersChanged extends RoomEvent {
   MembersChanged._(super.event, List<Json> members)
     : roles = {for (final member in members) member.get('user'): member.get('role')},
-      super._();
+      super._read();
 
   /// The new roles by user ID, with null for a user who is no longer a member.
   final Map<String, String?> roles;
 }
 
 /// Retention removed every message up to the `seq` [through], without a [MessageDeleted] for each.
-final class HistoryDropped extends RoomEvent {
-  HistoryDropped._(super.event, Json body) : through = body.get('through'), super._();
+class HistoryDropped extends RoomEvent {
+  HistoryDropped._(super.event, Json body) : through = body.get('through'), super._read();
 
   final int through;
 }
 
 /// Any other event, such as a pin, an erased message or a kind that a newer server has added.
-final class OtherEvent extends RoomEvent {
-  OtherEvent._(super.event) : body = event['body'], super._();
+class OtherEvent extends RoomEvent {
+  OtherEvent._(super.event) : body = event['body'], super._read();
 
   /// As the protocol reference describes it.
   final Object? body;
@@ -155,49 +258,4 @@ final class HistoryPage {
 
   /// By a message's `seq`, the number of users for each emoji.
   final Map<int, Map<String, int>> reactions;
-}
-
-RoomEvent readEvent(Json event) => switch (event['body']) {
-  {'message': final Json body} => Message._(event, body),
-  {'edit': final Json body} || {'edit_custom': final Json body} => MessageEdited._(event, body),
-  {'delete': final Json body} => MessageDeleted._(event, body),
-  {'react': final Json body} => ReactionChanged._(event, body),
-  {'created': final Json body} => MembersChanged._(event, body.list('members')),
-  {'member': final Json body} => MembersChanged._(event, [body]),
-  {'history_dropped': final Json body} => HistoryDropped._(event, body),
-  _ => OtherEvent._(event),
-};
-
-/// Reads a `messages`, `viewer_page` or `snapshot` frame.
-HistoryPage readHistory(Json page) {
-  final events = [
-    ...page.list<Json>('events'),
-    for (final entry in page.list<Json>('messages')) entry.get<Json>('event'),
-    ...page.list<Json>('marks'),
-  ];
-  final posts = <int, ({Json event, Json body})>{};
-  final reactions = page.totals;
-  var reachesStart = page.get<int>('from') <= 1;
-  for (final event in events) {
-    switch (readEvent(event)) {
-      case Message(:final seq, :final ordinal):
-        posts[seq] = (event: event, body: {...event.get<Json>('body').get<Json>('message')});
-        reachesStart |= ordinal == 1;
-      // Marks hold only the latest change of each kind, so their order does not matter.
-      case MessageEdited(:final target, :final text, :final custom):
-        posts[target]?.body.addAll({'text': ?text, 'custom': ?custom});
-      case MessageDeleted(:final target):
-        posts.remove(target);
-      case ReactionChanged(:final target, :final emoji, on: true):
-        (reactions[target] ??= {}).update(emoji, (count) => count + 1, ifAbsent: () => 1);
-      default:
-    }
-  }
-  return HistoryPage(
-    room: page.room,
-    messages: [for (final (:event, :body) in posts.values) Message._(event, body)],
-    before: reachesStart ? null : page.get('from'),
-    authors: page.authors,
-    reactions: reactions,
-  );
 }

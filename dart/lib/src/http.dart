@@ -88,6 +88,7 @@ HubbubException _refusal(Request request, TransportResponse response) {
       retryAfter: retryAfter,
     );
   } on HubbubException {
+    if (response.status == 413) return const HubbubException('too_long', "the request exceeds a proxy's size limit");
     // The page is a proxy's or a captive portal's, and says nothing about the credentials.
     return offline('the server responded with HTTP ${response.status}', retryAfter: retryAfter);
   }

@@ -99,6 +99,9 @@ final class InboxRoom {
   final Map<String, Object?>? custom;
 }
 
+/// The new position of each room that may have moved, with null for a room whose position is to be deleted.
+typedef PositionChanges = ({String installation, Map<String, int?> rooms});
+
 /// How far the application has received the events of the user's rooms.
 final class Positions {
   const Positions(this.installation, this.rooms);

@@ -106,13 +106,14 @@ final class ViewerCount implements Notice {
   final int count;
 }
 
-/// The server ended a subscription, or refused to restore it.
+/// No further events of the room will arrive: the server ended a subscription or refused to restore it, or the user
+/// lost the room while the client was not connected. A connected client gets a [MembersChanged] for that instead.
 final class Unsubscribed implements Notice {
   const Unsubscribed(this.room, this.reason);
 
   final String room;
 
-  /// `banned`, `closed` or an error code.
+  /// `removed` for a lost room, which includes a deleted one. Otherwise `banned`, `closed` or an error code.
   final String reason;
 }
 

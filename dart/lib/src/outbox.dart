@@ -65,12 +65,16 @@ final class Outbox {
 
   /// The last of the store's calls, which run one at a time.
   late Future<void> _saved;
+  Completer<void>? _emptied;
   bool _isLoaded = false;
   bool _isDirty = false;
   Socket? _socket;
   String? _user;
 
   bool get isEmpty => _sends.isEmpty;
+
+  /// Completes when the last of the waiting sends has been answered.
+  Future<void> get emptied => isEmpty ? Future.value() : (_emptied ??= Completer()).future;
 
   Future<List<PendingSend>> pending() async {
     await _loaded;
@@ -192,6 +196,10 @@ final class Outbox {
     _sends.remove(send);
     _inFlight.remove(send.cmid);
     _save();
+    if (isEmpty) {
+      _emptied?.complete();
+      _emptied = null;
+    }
     return send.result;
   }
 

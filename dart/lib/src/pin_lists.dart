@@ -3,14 +3,15 @@
 import 'dart:collection';
 
 import 'events.dart';
+import 'message_log.dart';
 import 'notices.dart';
 import 'wire.dart';
 
 /// As many as a snapshot holds.
 const _pinsMax = 50;
 
-/// A message's event, with the changes up to `head` applied.
-typedef _Pin = ({Json event, int head});
+/// A message, with the changes up to `head` applied.
+typedef _Pin = ({Message message, int head});
 
 final class PinLists {
   PinLists(this._report);
@@ -33,9 +34,8 @@ final class PinLists {
     bool affects(int target) => event.seq > (pins[target]?.head ?? event.seq);
     switch (event) {
       case MessageEdited(:final target, :final text, :final custom) when affects(target):
-        final message = pins[target]!.event;
-        message.get<Json>('body').get<Json>('message').addAll({'text': ?text, 'custom': ?custom});
-        pins[target] = (event: message, head: event.seq);
+        final message = pins[target]!.message.copyWith(text: text, custom: custom, edited: text == null ? null : true);
+        pins[target] = (message: message, head: event.seq);
       case MessageDeleted(:final target) when affects(target):
       case OtherEvent(body: {'pin': {'target': final int target, 'on': false}}) when affects(target):
         pins.remove(target);
@@ -51,13 +51,13 @@ final class PinLists {
     final pins = _rooms[frame.room];
     if (pins == null) return;
     for (final entry in entries) {
-      final event = entry.get<Json>('event');
-      pins[event.seq] = (event: event, head: frame.head);
+      if (readViewerEntry(entry) case final message?) {
+        pins[message.seq] = (message: message.copyWith(pinned: true), head: frame.head);
+      }
       if (pins.length > _pinsMax) pins.remove(pins.firstKey());
     }
     _publish(frame.room, pins.values);
   }
 
-  void _publish(String room, Iterable<_Pin> pins) =>
-      _report(Pins(room, pins.map((pin) => readEvent(pin.event)).whereType<Message>().toList()));
+  void _publish(String room, Iterable<_Pin> pins) => _report(Pins(room, [for (final pin in pins) pin.message]));
 }

@@ -17,8 +17,6 @@ import 'socket.dart';
 import 'subscriptions.dart';
 import 'wire.dart';
 
-const _fetchesMax = 4;
-
 /// How long before its announcement a join may have happened.
 const _joinMargin = Duration(minutes: 1);
 
@@ -181,7 +179,9 @@ final class Session {
       throw const HubbubException('protocol_error', 'the server is too old; upgrade it to 0.6.0 or later');
     }
     final user = _user = frame.get<String>('user');
-    delivery.ready(frame, _joinsSince);
+    for (final room in delivery.ready(frame, _joinsSince)) {
+      _report(Unsubscribed(room, 'removed'));
+    }
     _readyAt = frame.time('now');
     _sinceReady.reset();
     _joinsSince = _readyAt?.subtract(_joinMargin);
@@ -213,7 +213,7 @@ final class Session {
   }
 
   void _event(Json frame) {
-    final event = readEvent(frame);
+    final event = RoomEvent.fromJson(frame);
     delivery.event(event);
     _pins.event(event);
     outbox.confirm(event);
@@ -227,7 +227,7 @@ final class Session {
       _isPumping = false;
       _startFetches();
       while (delivery.queue.isNotEmpty && events.hasListener && !events.isPaused && !_scope.hasEnded) {
-        final event = delivery.queue.removeFirst();
+        final event = delivery.take();
         if (event is Message && event.user != _user && delivery.isMember(event.room)) activity.delivered(event);
         events.add(event);
         _startFetches();
@@ -237,7 +237,7 @@ final class Session {
 
   void _startFetches() {
     final socket = _socket;
-    while (socket != null && _fetches < _fetchesMax) {
+    while (socket != null && _fetches < delivery.fetchesMax) {
       final fetch = delivery.nextFetch();
       if (fetch == null) return;
       background(_fetch(socket, fetch));

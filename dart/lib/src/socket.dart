@@ -154,7 +154,7 @@ final class Socket {
   // dart:io reports a broken connection as 1002 or 1007, so those codes are not final.
   HubbubException _closeError(int? code) => switch (code) {
     4100 => const HubbubException('bad_request', "the server refused the connection's first request"),
-    4101 => const HubbubException('token_expired', 'the server refused the token', temporary: true),
+    4101 => HubbubException('token_expired', _lastError?.detail ?? 'the server refused the token', temporary: true),
     4102 => const HubbubException('login_revoked', 'this device was signed out; sign in again'),
     1009 => const HubbubException('too_long', "a request exceeds the server's size limit"),
     1003 ||

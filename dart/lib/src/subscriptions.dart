@@ -6,6 +6,7 @@ import 'credentials.dart';
 import 'delivery.dart';
 import 'events.dart';
 import 'exception.dart';
+import 'message_log.dart';
 import 'notices.dart';
 import 'renewal.dart';
 import 'scope.dart';

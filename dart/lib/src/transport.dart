@@ -20,6 +20,9 @@ abstract interface class Transport {
   Future<TransportSocket> connect(Uri url, {required String protocol, required Future<void> abort});
 }
 
+/// The platform's transport, which the client has made and must close.
+typedef OwnedTransport = ({Transport transport, void Function() close});
+
 /// An open WebSocket.
 abstract interface class TransportSocket {
   /// The text messages. The stream ends with the connection.

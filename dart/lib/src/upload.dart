@@ -1,6 +1,7 @@
 // Resumable uploads over tus 1.0.
 
 import 'dart:convert';
+import 'dart:math';
 import 'dart:typed_data';
 
 import 'authenticator.dart';
@@ -11,6 +12,8 @@ import 'scope.dart';
 /// The server rewrites a smaller part together with the next one.
 const _chunkBytes = 1 << 20;
 
+const _requestBytesMin = 64 << 10;
+
 /// Unlike other requests, an upload gives up: a proxy that refuses its chunks would otherwise use up a phone's data.
 const _retriesMax = 8;
 
@@ -19,6 +22,9 @@ final class Upload {
 
   final Authenticator _authenticator;
   final Scope _scope;
+
+  /// Halves when a request is too large. The node has accepted the file's size, so that limit is a proxy's.
+  int _requestBytes = _chunkBytes;
 
   /// Returns the file's ID.
   Future<String> run(
@@ -52,11 +58,17 @@ final class Upload {
 
     var attempts = 0;
     return _scope.retry(limit: _retriesMax, () async {
-      final stored = attempts++ == 0 ? 0 : storedOf(await _tus('HEAD', '/$id', {}));
-      if (stored == chunk.length) return;
-      final headers = {'upload-offset': '${start + stored}', 'content-type': 'application/offset+octet-stream'};
-      if (storedOf(await _tus('PATCH', '/$id', headers, Uint8List.sublistView(chunk, stored))) < chunk.length) {
-        throw badResponse;
+      var stored = attempts++ == 0 ? 0 : storedOf(await _tus('HEAD', '/$id', {}));
+      while (stored < chunk.length) {
+        final end = min(chunk.length, stored + _requestBytes);
+        final headers = {'upload-offset': '${start + stored}', 'content-type': 'application/offset+octet-stream'};
+        try {
+          stored = storedOf(await _tus('PATCH', '/$id', headers, Uint8List.sublistView(chunk, stored, end)));
+          if (stored < end) throw badResponse;
+        } on HubbubException catch (error) {
+          if (error.code != 'too_long' || _requestBytes == _requestBytesMin) rethrow;
+          _requestBytes ~/= 2;
+        }
       }
     });
   }

@@ -8,6 +8,8 @@ import 'exception.dart';
 typedef Json = Map<String, Object?>;
 
 const nilId = '00000000-0000-0000-0000-000000000000';
+
+/// The author of what the server, or a backend with an API key, sends in its own name.
 const systemUser = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
 
 final _random = Random.secure();
@@ -42,6 +44,15 @@ extension Fields on Json {
 Map<int, Map<String, int>> readTotals(List<Json> messages) => {
   for (final message in messages)
     message.seq: {for (final total in message.list<Json>('counts')) total.get('emoji'): total.get('count')},
+};
+
+/// A deep copy that cannot be changed.
+Json? frozen(Json? json) => _frozen(json) as Json?;
+
+Object? _frozen(Object? value) => switch (value) {
+  Json() => Json.unmodifiable(value.map((key, item) => MapEntry(key, _frozen(item)))),
+  List<Object?>() => List<Object?>.unmodifiable(value.map(_frozen)),
+  _ => value,
 };
 
 Json decode(String text) {

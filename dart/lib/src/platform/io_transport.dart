@@ -1,12 +1,12 @@
-// The default transport, and the package's only use of dart:io.
+// The default transport on the Dart VM.
 
 import 'dart:async';
 import 'dart:convert';
 import 'dart:io';
 import 'dart:typed_data';
 
-import 'transport.dart';
-import 'wire.dart';
+import '../transport.dart';
+import '../wire.dart';
 
 /// Above an inbox page of 200 rooms with the largest messages.
 const _responseBytesMax = 32 << 20;
