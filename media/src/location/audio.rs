@@ -31,7 +31,7 @@ pub fn id3(scanner: &mut Scanner<'_>) -> Option<()> {
         let is_blanked = match &frame[..field_bytes] {
             b"TXXX" | b"TXX" => names_location(&id3_description(&scanner.head(&body, KEY_BYTES_MAX)?)),
             // Unsynchronisation inserts bytes, so the offsets in the picture's metadata cannot be followed.
-            b"APIC" | b"PIC" if is_unsynchronised => mentions(&scanner.head(&body, READ_BYTES_MAX)?, &[b"exif\0", b"xmpmeta"]),
+            b"APIC" | b"PIC" if is_unsynchronised => mentions(&scanner.head(&body, READ_BYTES_MAX)?, &[b"exif", b"xmpmeta"]),
             b"APIC" | b"PIC" => {
                 cover::picture(scanner, &body);
                 false

@@ -2,7 +2,6 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use memchr::memmem;
 
 use super::{Scanner, Span, after, embedded, raster};
 
@@ -11,8 +10,19 @@ const PREFIX_BYTES_MAX: u64 = 4096;
 
 /// `tag` holds an image after a prefix of any format.
 pub fn picture(scanner: &mut Scanner<'_>, tag: &Span) -> Option<()> {
-    if let Some(offset) = memmem::find(&scanner.head(tag, PREFIX_BYTES_MAX)?, b"\x89PNG\r\n") {
-        raster::png_chunks(scanner, &after(tag, offset as u64));
+    let prefix = scanner.head(tag, PREFIX_BYTES_MAX)?;
+    let start = prefix.windows(4).position(|magic| matches!(magic, b"\x89PNG" | [0xff, 0xd8, 0xff, 0xdb..]));
+    if let Some(start) = start {
+        let image = after(tag, start as u64);
+        if prefix[start] == 0xff {
+            let mut rest = after(&image, 2);
+            // What follows the image, such as a motion clip, has no use in a cover.
+            if raster::jpeg_segments(scanner, &mut rest).is_some() {
+                scanner.fill(rest, 0);
+            }
+        } else {
+            raster::png_chunks(scanner, &image);
+        }
     }
     embedded::sweep(scanner, tag)
 }

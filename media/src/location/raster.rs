@@ -17,7 +17,7 @@ pub fn jpeg(scanner: &mut Scanner<'_>) -> Option<()> {
 }
 
 /// Advances `rest` to the end of the image, or to the damage.
-fn jpeg_segments(scanner: &mut Scanner<'_>, rest: &mut Span) -> Option<()> {
+pub fn jpeg_segments(scanner: &mut Scanner<'_>, rest: &mut Span) -> Option<()> {
     while let Some(kind) = next_marker(scanner, rest).filter(|kind| !matches!(kind, 0xd8 | 0xd9)) {
         let length = scanner.number(rest, 2)?.checked_sub(2)?;
         let body = within(rest, 0, length);
