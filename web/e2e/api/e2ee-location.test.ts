@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decryptFile, encryptFile } from '@hubbub/sdk/e2ee';
 import { afterAll, expect, test } from 'vitest';
+import { CONVERTED, converted, decoded, hasLocation } from '../src/converted';
 import { EXIF, generate, gif, heic, LOCATION, PDF, phonePhoto, png, siren, webp } from '../src/media';
 import { runTool } from '../src/tools';
 
@@ -85,6 +86,13 @@ test.each(['mp3', 'flac', 'ogg', 'opus', 'oga', 'spx'])('%s loses its location t
     String(runTool('ffmpeg', ['-v', 'error', '-err_detect', 'crccheck', '-i', saved(content), '-f', 'md5', '-']));
   expect([original.includes(LOCATION), output.includes(LOCATION), output.includes('Ann')]).toEqual([true, false, true]);
   expect(sound(output)).toBe(sound(original));
+});
+
+test.each(CONVERTED)('%s loses the location in its %s', async (extension, place) => {
+  const original = converted(extension, place, saved);
+  const output = await received(original);
+  expect([hasLocation(saved(original), place), hasLocation(saved(output), place)]).toEqual([true, false]);
+  expect(decoded(saved(output))).toBe(decoded(saved(original)));
 });
 
 test('JPEG XL and raw photos lose their location', async () => {

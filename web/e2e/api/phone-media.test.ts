@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api } from '../src/api';
 import { eventually } from '../src/browser';
+import { CONVERTED, converted, decoded, hasLocation } from '../src/converted';
 import { FolderClient } from '../src/folder';
 import { generate, heic, LOCATION, phonePhoto } from '../src/media';
 import { HubbubNode } from '../src/node';
@@ -94,6 +95,13 @@ test.each(['webm', 'mkv', 'ogv', 'mp3', 'flac', 'ogg', 'oga', 'opus'])(
     expect(decode(shared, '-xerror -f md5')).toEqual(decode(original, '-f md5'));
   },
 );
+
+test.each(CONVERTED)('%s loses the location in its %s', async (extension, place) => {
+  const original = converted(extension, place, saved);
+  const shared = await withoutTools.download((await withoutTools.upload(withoutTools.room, extension, original)).url);
+  expect([hasLocation(saved(original), place), hasLocation(saved(shared), place)]).toEqual([true, false]);
+  expect(decoded(saved(shared))).toBe(decoded(saved(original)));
+});
 
 test('Matroska subtitles lose their coordinates', async () => {
   const subtitles = bare.file('flight.srt', '1\n00:00:00,000 --> 00:00:01,000\n[latitude: 47.512345] [longitude: 8.512345]\n');

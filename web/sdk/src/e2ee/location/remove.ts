@@ -1,9 +1,11 @@
 // Removes the location from a photo, video or recording without re-encoding it, by the rules that the server applies to unencrypted
 // attachments. Change both together: the server's are in `media/src/location`.
 
-import { cleanFlac, cleanId3, cleanOgg } from './audio';
+import { ASF_SIGNATURE, cleanAsf } from './asf';
+import { cleanCaf, cleanFlac, cleanId3, cleanOgg } from './audio';
 import { attempt, textOf, type Bytes } from './bytes';
 import { sweep } from './embedded';
+import { cleanFlv } from './flv';
 import { cleanMatroska } from './matroska';
 import { cleanMovie, isMovie } from './movie';
 import { stripGif, stripJpeg, stripPng, stripWebp } from './raster';
@@ -30,6 +32,9 @@ function inPlaceSteps(head: string, file: Bytes): ((file: Bytes) => void)[] {
   if (head.startsWith('\x1a\x45\xdf\xa3')) return [cleanMatroska];
   if (head.startsWith('OggS')) return [cleanOgg];
   if (head.startsWith('fLaC')) return [cleanFlac];
-  if (head.startsWith('ID3\x03') || head.startsWith('ID3\x04')) return [cleanId3];
+  if (['ID3\x02', 'ID3\x03', 'ID3\x04'].includes(head.slice(0, 4))) return [cleanId3];
+  if (head.startsWith('caff\0\x01')) return [cleanCaf];
+  if (head.startsWith('FLV\x01')) return [cleanFlv];
+  if (head === ASF_SIGNATURE) return [cleanAsf, sweep];
   return isMovie(file) ? [cleanMovie, sweep] : [];
 }
