@@ -93,6 +93,25 @@ test("a copy's erasures reach the original's restore only by the operator's choi
   expect(await accountsAfterStart()).toEqual(['ada', 'bob', 'cy']);
 });
 
+test("a copy that backs up beside the original keeps its erasures out of the original's ledger", async () => {
+  const backup = await backedUp();
+  const ofCopy = join(dirname(backup), 'copy');
+  await loseData();
+  node.command(['restore', backup]);
+  await node.run();
+  node.command(['backup', ofCopy]);
+  await node.end();
+  node.command(['user', 'delete', 'bob', '--yes']);
+  rmSync(node.dataDir, { recursive: true });
+  expect(() => node.command(['restore', backup])).toThrow('--erasures-after-restore');
+  node.command(['restore', backup, '--erasures-after-restore', 'ignore']);
+  expect(await accountsAfterStart()).toEqual(['ada', 'bob', 'cy']);
+
+  await loseData();
+  node.command(['restore', ofCopy]);
+  expect(await accountsAfterStart()).toEqual(['ada', 'cy']);
+});
+
 test('a restore without a ledger needs a flag, and the empty ledger of a new data directory does not count', async () => {
   const backup = await backedUp();
   node.command(['user', 'delete', 'bob', '--yes']);
