@@ -4,6 +4,7 @@ import { ask as request, type Ask } from './rest';
 import type {
   ActivityKind,
   ActivityPage,
+  Alert,
   CreatePushSubscription,
   EmailStatus,
   NotifyCapabilities,
@@ -14,6 +15,7 @@ import type {
   PushSubscriptions,
   PushTestResult,
   Reauthentication,
+  RequestAlert,
   RoomId,
   UpdateNotifyPreferences,
   UpdateRoomPreference,
@@ -70,6 +72,11 @@ export class NotificationsApi {
 
   setThreadLevel(room: RoomId, root: number, level: NotifyLevel): Promise<NotifyPreferences> {
     return this.ask(`/v1/notifications/rooms/${room}/threads/${root}`, { method: 'PUT', body: { level } });
+  }
+
+  /** Whether an open page should announce a new message, a ringing call or a due reminder. */
+  alert(room: RoomId, body: RequestAlert): Promise<Alert> {
+    return this.ask(`/v1/notifications/rooms/${room}/alerts`, { method: 'POST', body });
   }
 
   /** Only a server administrator can pass another `user`. */

@@ -7,22 +7,20 @@ import { useLocation } from 'wouter';
 import { Avatar } from '../components/Avatar';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { toast } from '../model/state';
-import { useEngine, useHere, usePerson } from '../model/use';
-import { usePreferences } from '../notify/preferences';
+import { useEngine, usePerson } from '../model/use';
+import { announceCall } from '../notify/alert';
 import { t } from '../words/features/calls';
 import { attempt, createMedia, explain, joinCall } from './actions';
 import { EncryptionNote, useRoomName } from './notices';
-import { isSilenced, ring } from './ringtone';
+import { ring } from './ringtone';
 import { useCalls } from './store';
 
 export function Incoming({ room, call }: { room: RoomId; call: Call }): ReactNode {
   const { client } = useEngine();
   const [, go] = useLocation();
   const [name, place] = [usePerson(call.started_by), useRoomName(room)];
-  const { preferences } = usePreferences();
   const inCall = useCalls(({ active }) => active !== undefined);
-  const isQuiet = useHere(client.rooms.me)?.status === 'busy' || inCall || (preferences && isSilenced(preferences, room));
-  useEffect(() => (isQuiet ? undefined : ring()), [isQuiet]);
+  useEffect(() => (inCall ? undefined : announceCall(client, room, call.started_by, ring)), [client, room, call.started_by, inCall]);
   const decline = (): void => void new CallsApi(client).decline(room).catch((error: unknown) => toast(explain(error)));
   const answer = (camera: boolean): void => {
     const media = createMedia();

@@ -1,12 +1,6 @@
 // The sound of an incoming call.
 
-import type { NotifyPreferences, RoomId } from '@hubbub/sdk';
-import { isQuietTime } from '../notify/quietTime';
 import { canPlay, playTones } from '../notify/sound';
-
-export function isSilenced(preferences: NotifyPreferences, room: RoomId): boolean {
-  return isQuietTime(preferences) || preferences.rooms.some((each) => each.room === room && each.muted);
-}
 
 /** Returns a function that stops it. */
 export function ring(): (() => void) | undefined {

@@ -5,7 +5,7 @@ import { coalesced } from '../model/coalesced';
 import type { Engine } from '../model/engine';
 import { roomLabel } from '../model/names';
 import { getApp, toast } from '../model/state';
-import { announceReminder } from '../notify/alert';
+import { announce } from '../notify/alert';
 import { say } from '../words';
 import { hasFailed, isDue, useLater } from './store';
 
@@ -27,10 +27,10 @@ export function syncLater(engine: Engine): () => void {
     if (!isRunning) return;
     const known = (useLater.getState().reminders ?? reminders).filter(isDue).map(keyOf);
     useLater.setState({ reminders });
-    for (const { room, at, message } of reminders.filter((each) => isDue(each) && !known.includes(keyOf(each)))) {
+    for (const { room, seq, at, message } of reminders.filter((each) => isDue(each) && !known.includes(keyOf(each)))) {
       if (!message) continue;
       toast(say('later.due', { name: roomLabel(getApp(), room) ?? '' }));
-      await announceReminder(engine, message, at);
+      await announce(engine.client, { room, seq, at }, 'reminder');
     }
   });
   loadScheduled();

@@ -21,7 +21,7 @@ import { ResultPage } from '../search/results';
 import { say } from '../words';
 import { t } from '../words/features/notify';
 import { translateNodes } from '../words/translateNodes';
-import { keywordIn } from './interest';
+import { keywordIn } from './keywords';
 import { useKeywords } from './preferences';
 
 const PAGE_SIZE = 50;

@@ -7,6 +7,9 @@ import { Badge, Row } from '../components/List';
 import { clockOf } from '../model/times';
 import { t } from '../words/features/notify';
 
+/** The `subscription` of a notification that an open page showed. */
+export const PAGE = 'page';
+
 export function Deliveries({ deliveries }: { deliveries: PushDelivery[] }): ReactNode {
   return (
     <ul className="divide-y divide-line rounded-xl border border-line empty:hidden">
@@ -14,7 +17,7 @@ export function Deliveries({ deliveries }: { deliveries: PushDelivery[] }): Reac
         <Row
           key={subscription}
           icon={<Icon name="device" />}
-          title={label || t('device.unnamed')}
+          title={label || t(subscription === PAGE ? 'device.page' : 'device.unnamed')}
           detail={
             <>
               {clockOf(at)}

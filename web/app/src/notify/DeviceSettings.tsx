@@ -7,8 +7,8 @@ import { useApi } from '../model/api';
 import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/notify';
-import { disablePush, enablePush, refreshPush, usePush } from './browserPush';
-import { Deliveries } from './Deliveries';
+import { disablePush, enablePush, refreshPush, showLocally, usePush } from './browserPush';
+import { Deliveries, PAGE } from './Deliveries';
 
 export function DeviceSettings(): ReactNode {
   const api = useApi(NotificationsApi);
@@ -17,6 +17,14 @@ export function DeviceSettings(): ReactNode {
   const [tested, setTested] = useState<PushDelivery[]>();
   useLoad('permission', () => refreshPush(api));
   const isOn = state === 'on' || state === 'local';
+  const test = async (): Promise<void> => {
+    const { deliveries } = await api.test();
+    if (state === 'local') {
+      await showLocally({ type: 'test', room: 'test', seq: 0 });
+      deliveries.push({ subscription: PAGE, provider: 'web', label: '', status: 'sent', detail: '', attempts: 1, at: Date.now() });
+    }
+    setTested(deliveries);
+  };
   return (
     <div className="space-y-3 rounded-xl bg-panel p-4" aria-live="polite">
       <p className="text-sm font-medium">{t(`device.${state}`)}</p>
@@ -31,12 +39,7 @@ export function DeviceSettings(): ReactNode {
             {t(isOn ? 'device.disable' : 'device.enable')}
           </button>
         )}
-        <button
-          type="button"
-          className="btn btn-quiet"
-          disabled={busy || devices === 0}
-          onClick={() => void run(async () => setTested((await api.test()).deliveries))}
-        >
+        <button type="button" className="btn btn-quiet" disabled={busy || (devices === 0 && !isOn)} onClick={() => void run(test)}>
           {t('device.test')}
         </button>
       </div>

@@ -3,14 +3,16 @@
 import { NotificationsApi } from '@hubbub/sdk';
 import { reportAttention } from '@hubbub/sdk/browser';
 import { useEffect, useState, type ReactNode } from 'react';
-import { useLocation } from 'wouter';
+import { useLocation, useRoute, useSearchParams } from 'wouter';
+import { syncLater } from '../later/sync';
 import { useApi } from '../model/api';
+import { threadKey } from '../model/threads';
 import { useEngine, useMarks } from '../model/use';
 import { optional } from '../shell/lazy';
+import { publishViews } from './activeView';
 import { isUndecided, usePush } from './browserPush';
 import { syncKeywordMatches } from './keywordMatches';
 import { startSync } from './sync';
-import { useAlerts } from './useAlerts';
 
 const Offer = optional(() => import('./Offer'));
 
@@ -20,9 +22,12 @@ export function Notifications(): ReactNode {
   const api = useApi(NotificationsApi);
   const [, go] = useLocation();
   const hasDevices = usePush(({ devices }) => devices > 0);
+  const room = useRoute('/r/:room/:seq?')[1]?.room;
+  const root = Number(useSearchParams()[0].get('thread'));
 
-  useAlerts();
-  useEffect(() => startSync(client, api), [client, api]);
+  useEffect(() => publishViews(room ? [room, threadKey(room, root)] : []), [room, root]);
+  useEffect(() => syncLater(engine), [engine]);
+  useEffect(() => startSync(engine, api), [engine, api]);
   useEffect(() => syncKeywordMatches(engine, api), [engine, api]);
   useEffect(() => (hasDevices ? reportAttention(client) : undefined), [client, hasDevices]);
   useEffect(() => {

@@ -9,17 +9,16 @@ import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/notify';
 import { usePush } from './browserPush';
 import { DeviceSettings } from './DeviceSettings';
-import { LevelField } from './LevelField';
-import { usePreferences } from './preferences';
+import { LevelField, levelName } from './LevelField';
+import { inheritedLevel, usePreferences } from './preferences';
 
 export default function RoomNotifications({ view }: { view: { room: Room } }): ReactNode {
   const { room, kind } = view.room.state;
   const { preferences, source, updateRoom } = usePreferences();
-  const { devices } = usePush();
+  const { devices, state } = usePush();
   const { error, run } = useBusy();
   if (!preferences) return <Pending source={source} />;
   const own = preferences.rooms.find((each) => each.room === room);
-  const inherited = preferences.level !== 'default' ? preferences.level : kind === 'channel' ? 'mentions' : 'all';
   const save = (change: UpdateRoomPreference): void => void run(() => updateRoom(room, change));
   return (
     <div className="space-y-3 p-3">
@@ -32,11 +31,12 @@ export default function RoomNotifications({ view }: { view: { room: Room } }): R
       <Toggle label={t('mute')} hint={t('mute.hint')} checked={own?.muted ?? false} onChange={(muted) => save({ muted })} />
       <LevelField
         level={own?.level ?? 'default'}
-        hint={t('level.inherited', { level: t(`level.${inherited}`) })}
+        room={room}
+        hint={t('level.inherited', { level: levelName(inheritedLevel(preferences, kind), room) })}
         onChange={(level) => save({ level })}
       />
       <ErrorText>{error}</ErrorText>
-      {own?.level === 'all' && devices === 0 && <DeviceSettings />}
+      {own?.level === 'all' && devices === 0 && state !== 'local' && <DeviceSettings />}
     </div>
   );
 }

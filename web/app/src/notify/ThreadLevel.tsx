@@ -31,6 +31,7 @@ export function ThreadLevel({ room, root }: { room: RoomId; root: number }): Rea
           <div className="w-64 p-2">
             <LevelField
               level={level}
+              room={room}
               hint={t('thread.hint')}
               onChange={(chosen) => void syncPreferences(() => api.setThreadLevel(room, root, chosen)).catch(toastError)}
             />

@@ -28,14 +28,14 @@ export function deliveryMode(): 'push' | 'local' | 'none' {
 
 /** The service worker treats it as a push, so that both kinds share one notification per room. */
 export async function showLocally(message: {
-  type?: 'reminder';
+  type: 'message' | 'reminder' | 'call' | 'call_handled' | 'test';
   room: RoomId;
   seq: number;
   title?: string;
   body?: string;
-  silent: boolean;
+  silent?: boolean;
 }): Promise<void> {
-  (await registration())?.active?.postMessage({ show: { type: 'message', ...message } });
+  (await registration())?.active?.postMessage({ show: message });
 }
 
 /** Call it from a click: browsers ask for permission only then. */

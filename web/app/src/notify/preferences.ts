@@ -2,8 +2,10 @@
 
 import {
   NotificationsApi,
+  type NotifyLevel,
   type NotifyPreferences,
   type RoomId,
+  type RoomKind,
   type UpdateNotifyPreferences,
   type UpdateRoomPreference,
 } from '@hubbub/sdk';
@@ -18,6 +20,10 @@ let requests: Promise<unknown> = Promise.resolve();
 let waiting = 0;
 
 export const currentPreferences = (): NotifyPreferences | undefined => useStore.getState().preferences;
+
+/** The level of a room that has none of its own. */
+export const inheritedLevel = ({ level }: NotifyPreferences, kind: RoomKind): NotifyLevel =>
+  level !== 'default' ? level : kind === 'channel' ? 'mentions' : 'all';
 
 export const useKeywords = (): readonly string[] => useStore(({ preferences }) => preferences?.keywords) ?? [];
 

@@ -10,6 +10,8 @@ export const setSoundOn = (on: boolean): void => localStorage.setItem(ITEM, on ?
 /** Browsers play nothing on a page that the user has not touched. */
 export const canPlay = (): boolean => navigator.userActivation?.hasBeenActive !== false;
 
+export const isPlaying = (): boolean => playing;
+
 export function playTones(context: AudioContext, frequencies: number[]): void {
   for (const [index, frequency] of frequencies.entries()) {
     const at = context.currentTime + index * 0.2;

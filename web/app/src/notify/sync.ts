@@ -1,10 +1,12 @@
-// Keeps preferences, the activity count and displayed notifications in step with the server.
+// Keeps preferences, the activity count, alerts and displayed notifications in step with the server.
 
-import { SYSTEM_USER, type Client, type NotificationsApi } from '@hubbub/sdk';
+import { SYSTEM_USER, type NotificationsApi } from '@hubbub/sdk';
 import { coalesced } from '../model/coalesced';
+import type { Engine } from '../model/engine';
 import { useUnreadActivity } from '../model/roomPreferences';
 import { getApp, useApp } from '../model/state';
 import { closeNotifications, deliveryMode, dropSubscription, refreshPush, usePush } from './browserPush';
+import { Candidates } from './candidates';
 import { forgetClaims } from './claim';
 import { setPreferences, syncPreferences } from './preferences';
 
@@ -13,8 +15,14 @@ const COUNTED_MAX = 20;
 const RECOUNT_AFTER_MS = [2_000, 7_000];
 
 /** Returns a function that stops it. */
-export function startSync(client: Client, api: NotificationsApi): () => void {
-  const count = coalesced(() => countActivity(api));
+export function startSync(engine: Engine, api: NotificationsApi): () => void {
+  const { client } = engine;
+  const candidates = new Candidates(engine);
+  const count = coalesced(async () => {
+    const { items } = await api.activity({ unread: true, limit: COUNTED_MAX });
+    useUnreadActivity.setState({ count: items.length });
+    candidates.onInbox(items);
+  });
   const recount = (): void => {
     if (useUnreadActivity.getState().count > 0) count();
   };
@@ -28,7 +36,9 @@ export function startSync(client: Client, api: NotificationsApi): () => void {
   const loadAll = (): void => loaders.forEach((load) => load());
   if (getApp().greeted) loadAll();
   const stops = [
+    client.on('ready', () => candidates.onConnected()),
     client.on('ready', loadAll),
+    client.rooms.on('live', (event) => candidates.onEvent(event)),
     client.on('said', (said) => {
       if ('signal' in said && said.signal.user === SYSTEM_USER) loaders.get(said.signal.kind)?.();
     }),
@@ -44,11 +54,6 @@ export function startSync(client: Client, api: NotificationsApi): () => void {
     for (const stop of stops) stop();
     if (getApp().phase === 'out') forget();
   };
-}
-
-async function countActivity(api: NotificationsApi): Promise<void> {
-  const { items } = await api.activity({ unread: true, limit: COUNTED_MAX });
-  useUnreadActivity.setState({ count: items.length });
 }
 
 function forget(): void {

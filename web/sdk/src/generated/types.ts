@@ -112,13 +112,25 @@ export interface Affiliation {
   user: UserId;
   /** The caller's workspaces that the user is in. */
   workspaces: RoomId[];
-  /** The caller has a workspace, and shares none with the user. Never true for a bot. */
+  /** The caller has a workspace, and shares none with the user. Never true for a bot or a deleted account. */
   external: boolean;
 }
 
 export interface Affiliations {
   users: Affiliation[];
 }
+
+/** Whether an open page announces something, and with which text. */
+export interface Alert {
+  show: boolean;
+  body?: string;
+  /** The root's seq, if the message appears only in its thread. */
+  thread?: number;
+  title?: string;
+}
+
+/** What an open page may announce. */
+export type AlertKind = "message" | "call" | "reminder";
 
 /** Make the senders of an encrypted room fetch your devices again and rotate their keys. `user` is your own id. Requires level 3. */
 export interface AnnounceDevices {
@@ -2124,7 +2136,7 @@ export interface NotifyExplanation {
 /** Which messages notify. `default` inherits the level. */
 export type NotifyLevel = "default" | "all" | "mentions" | "nothing";
 
-/** The state of a notification. `sent` means that a push service accepted it. */
+/** The state of a notification. `sent` means that a push service accepted it, or that an open page showed it. */
 export type NotifyOutcome = "sent" | "pending" | "skipped" | "failed";
 
 /** A user's notification preferences. */
@@ -2393,6 +2405,10 @@ export interface Profile {
   display: string;
   admin: boolean;
   status: Status;
+  /** The account is a bot, or was one until it was deleted. */
+  bot?: boolean;
+  /** The account cannot sign in, because it was disabled, banned from the server or deleted. The reason is not disclosed. */
+  disabled?: boolean;
   /** Present only in the caller's own profile. */
   hide_last_seen?: boolean;
   last_seen?: number;
@@ -2414,6 +2430,7 @@ export interface PublicDevice {
 
 /** The latest attempt to push to one device. */
 export interface PushDelivery {
+  /** `page` for a notification that an open page showed. */
   subscription: string;
   provider: PushProvider;
   label: string;
@@ -2762,6 +2779,18 @@ export interface ReportUser {
 export interface Reporter {
   user: UserId;
   category: ReportCategory;
+}
+
+/** Asks whether to announce a new message, a ringing call or a due reminder. */
+export interface RequestAlert {
+  /** The message. It is ignored for a call. */
+  seq: number;
+  /** Required for a call. */
+  caller?: UserId;
+  /** `message` by default. */
+  kind?: AlertKind;
+  /** The page will show a notification, not only play a sound. It gets a preview, and a message's outcome is recorded. */
+  notification?: boolean;
 }
 
 /** Asks for a password reset link. */
