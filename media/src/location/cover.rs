@@ -11,7 +11,7 @@ const PREFIX_BYTES_MAX: u64 = 4096;
 /// `tag` holds an image after a prefix of any format.
 pub fn picture(scanner: &mut Scanner<'_>, tag: &Span) -> Option<()> {
     let prefix = scanner.head(tag, PREFIX_BYTES_MAX)?;
-    let start = prefix.windows(4).position(|magic| matches!(magic, b"\x89PNG" | [0xff, 0xd8, 0xff, 0xdb..]));
+    let start = prefix.windows(4).position(|magic| matches!(magic, b"\x89PNG" | [0xff, 0xd8, 0xff, 0xdb..=0xff]));
     if let Some(start) = start {
         let image = after(tag, start as u64);
         if prefix[start] == 0xff {
