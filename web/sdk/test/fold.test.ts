@@ -34,47 +34,13 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 /** The bodies that `schema/tests/golden` folds, in its order. */
 const FOLDED = [
-  'created',
-  'created_group',
-  'created_workspace',
-  'created_direct',
-  'message',
-  'message_reply',
-  'message_imported',
-  'edit',
-  'delete',
-  'delete_reason',
-  'react',
-  'pin',
-  'settings',
-  'settings_empty',
-  'member',
-  'member_gone',
-  'erased',
+  'created', 'created_group', 'created_workspace', 'created_direct', 'message', 'message_reply', 'message_imported', 'edit', 'delete', 'delete_reason', 'react', 'pin',
+  'settings', 'settings_empty', 'member', 'member_gone', 'erased',
 ];
 const ACCESS = ['access_changed', 'access_changed_closed', 'access_changed_signed_in', 'access_changed_token'];
 
 test('the golden events fold to the golden bytes and the golden hash of `schema`', async () => {
-  expect(
-    readdirSync(new URL('../../../schema/golden/event', import.meta.url))
-      .filter((name) => name.endsWith('.json'))
-      .map((name) => name.slice(0, -5))
-      .toSorted(),
-  ).toEqual(
-    [
-      ...FOLDED,
-      ...ACCESS,
-      'room_deleted',
-      'encryption_enabled',
-      'devices_changed',
-      'edit_custom',
-      'encrypted_edit',
-      'history_dropped',
-      'message_silent',
-      'edit_silent',
-      'member_previous',
-    ].toSorted(),
-  );
+  expect(readdirSync(new URL('../../../schema/golden/event', import.meta.url)).filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -5)).toSorted()).toEqual([...FOLDED, ...ACCESS, 'room_deleted', 'encryption_enabled', 'devices_changed', 'edit_custom', 'encrypted_edit', 'history_dropped', 'message_silent', 'edit_silent', 'member_previous'].toSorted());
   const events = FOLDED.map((name, i) => ({ ...golden<Event>(`event/${name}`), seq: i + 1, ordinal: Math.floor((i + 1) / 2) }));
   const fold = foldOf(events[0]!.room, events);
   expect(hex(encodeFold(fold))).toBe(golden<string>('fold/canonical'));
@@ -95,10 +61,7 @@ test.each(ACCESS)('%s is a known kind that moves only the head of a fold', (name
 test('the worked example of PROTOCOL comes out as printed', async () => {
   const [, example] = /<!-- generated: hash -->([\s\S]*?)<!-- end -->/.exec(read('docs/reference/protocol.md'))!;
   const blocks = [...example!.matchAll(/```(?:json)?\n([\s\S]*?)```/g)].map((match) => match[1]!);
-  const events = blocks[0]!
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line) as Event);
+  const events = blocks[0]!.trim().split('\n').map((line) => JSON.parse(line) as Event);
   const fold = foldOf(events[0]!.room, events);
   expect(hex(encodeFold(fold))).toBe(blocks[2]!.replace(/\s/g, ''));
   expect(example).toContain(await hashOf(fold));
