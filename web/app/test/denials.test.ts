@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, test } from 'vitest';
 import { speak } from '../src/words';
+import de from '../src/words/de';
 import en from '../src/words/en';
 import { refusal, sentence } from '../src/words/errors';
 
@@ -18,6 +19,7 @@ test('a post that a role forbids gets the general message', () => {
 });
 
 test.each([
+  ['account_disabled', 'denied.disabled'],
   ['announcement_only', 'denied.announcement'],
   ['banned', 'denied.ban'],
   ['blocked', 'denied.block'],
@@ -48,10 +50,21 @@ test('slow mode states the delay of the error, rounded up', () => {
 });
 
 test('slow mode invents no delay for an error without one, such as that of a scheduled message', () => {
-  expect(refusal({ code: 'forbidden', message: 'slow mode is on: wait 99 s', reason: 'slow_mode' })).toBe('slow mode is on: wait 99 s');
+  expect(refusal({ code: 'forbidden', message: 'slow mode is on: wait 99 s', reason: 'slow_mode' })).toBe('Slow mode is on.');
 });
 
 test('only a pending upgrade is explained as one', () => {
   expect(sentence({ code: 'unavailable', message: 'reworded', reason: 'upgrade_pending' })).toBe(en['error.upgrade']);
   expect(sentence({ code: 'unavailable', message: 'cannot upgrade the socket' })).toBe(en['error.unavailable']);
+});
+
+test.each(['bad_request', 'a_later_code'])("%s never shows a field's name", (code) => {
+  expect(sentence({ code, message: '`quiet_hours.start` and `end` must differ' })).not.toContain('quiet_hours');
+});
+
+test("the server's English is not shown in another language", () => {
+  const error = { code: 'bad_request', message: 'the image is damaged' };
+  expect(sentence(error)).toBe('The image is damaged.');
+  speak('de', de);
+  expect(sentence(error)).toBe(de['error.bad_request']);
 });

@@ -103,10 +103,10 @@ test("the language is the chosen one, else the first of the browser that there a
   expect([localeOf('en', ['de-CH', 'en-GB']), localeOf('ar', ['de'])]).toEqual(['en-GB', 'ar']);
 });
 
-test('an error is said by its code; what only the node knows is in its own words', () => {
+test("an error is translated by its code, and an unknown code keeps the server's message", () => {
   speak('de', de);
   expect(sentence({ code: 'name_taken', message: 'that name is taken' })).toBe('Dieser Name ist schon vergeben.');
-  expect(sentence({ code: 'bad_request', message: 'limit is 1 to 200' })).toBe('Der Server hat das nicht angenommen: Limit is 1 to 200.');
+  expect(sentence({ code: 'bad_request', message: 'limit is 1 to 200' })).toBe('Der Server hat das nicht angenommen. Prüfe deine Eingaben.');
   expect(sentence({ code: 'of_next_year', message: 'the moon is wrong' })).toBe('The moon is wrong.');
   expect(sentence({})).toBe('Etwas ist schiefgegangen.');
 });

@@ -13,8 +13,8 @@ export class SharingApi {
   }
 
   /** Posts a forward to the room `to`, with `text` as its comment. A retry with the same `key` takes effect once. */
-  forward(to: RoomId, { room, seq, text }: ForwardMessage, key: string = uuidv7()): Promise<Landed> {
-    return this.ask(`/v1/rooms/${to}/forwards`, { method: 'POST', body: { room, seq, text }, key });
+  forward(to: RoomId, { room, seq, text, original }: ForwardMessage, key: string = uuidv7()): Promise<Landed> {
+    return this.ask(`/v1/rooms/${to}/forwards`, { method: 'POST', body: { room, seq, text, original }, key });
   }
 
   /** The original of the forward at `seq`, as it reads now, and its files. */

@@ -46,6 +46,11 @@ export class ThreadsApi {
     return this.ask(`/v1/rooms/${room}/threads/${root}/read`, { method: 'PUT', body: { seq } });
   }
 
+  /** Makes the thread unread from the reply at `seq`, and follows it. */
+  markUnread(room: RoomId, root: number, seq: number): Promise<void> {
+    return this.ask(`/v1/rooms/${room}/threads/${root}/read`, { method: 'PUT', body: { seq: seq - 1, unread: true } });
+  }
+
   /** Clears the unread counts of all followed threads. Unlike `markRead`, it creates no receipts. */
   markAllRead(): Promise<void> {
     return this.ask('/v1/me/threads/read', { method: 'PUT' });

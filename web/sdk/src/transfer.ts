@@ -7,7 +7,10 @@ import type { AuthorInvitation, AuthorInvitations, InviteAuthors, RoomId, Runnin
 import { binaryRequest } from './upload';
 
 export interface ImportOptions {
+  /** A name instead of the one in the export, or the ID of an existing workspace to import into. */
   workspace?: string;
+  /** Creates the workspace even if another one has its name. */
+  new_workspace?: boolean;
   /** The channel's name, for JSON Lines. */
   room?: string;
   /** A username; by default, yours. */
@@ -39,6 +42,8 @@ export interface ImportReport {
   done: boolean;
   /** Why the import stopped. What it had imported stays, and a rerun continues. */
   error: string | null;
+  /** If it stopped because its workspace's name is in use: the workspaces that have the name. */
+  same_name?: { id: RoomId; name: string; members: number }[];
   format: string;
   percent: number;
   /** The last room. */

@@ -11,8 +11,9 @@ import { useApi } from '../model/api';
 import { appUrl } from '../model/base';
 import { copyText } from '../model/clipboard';
 import { canManage } from '../model/permissions';
-import { useApp } from '../model/state';
+import { toast, useApp } from '../model/state';
 import { toastError } from '../rooms/useBusy';
+import { sentence } from '../words/errors';
 import { t } from '../words/features/documents';
 import type { OpenDocument } from './useDocument';
 import { useDocuments } from './useDocuments';
@@ -47,7 +48,11 @@ function Title({ info, readOnly }: { info: DocumentInfo; readOnly: boolean }): R
   const save = (): void => {
     if (!draft || draft.replaces) return;
     const sent = (): void => setDraft((current) => (current === draft ? { ...draft, replaces: info } : current));
-    api.update(info.room, info.id, { title: draft.title }).then(sent, toastError);
+    const failed = (error: unknown): void => {
+      setDraft((current) => (current === draft ? null : current));
+      toast(`${t('notRenamed')} ${sentence(error)}`);
+    };
+    api.update(info.room, info.id, { title: draft.title }).then(sent, failed);
   };
   return (
     <input

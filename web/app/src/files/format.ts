@@ -2,7 +2,7 @@
 
 import { formatBytes } from '@hubbub/sdk/ui';
 import { spoken } from '../words';
-import { sentence } from '../words/errors';
+import { detailOf, sentence } from '../words/errors';
 import { t } from '../words/features/unsent';
 
 export const IMAGE_TYPES = 'image/jpeg,image/png,image/webp,image/gif';
@@ -13,11 +13,11 @@ export const formatDuration = (ms: number): string => `${Math.floor(ms / 60_000)
 
 export function uploadError(error: unknown): string {
   if (error instanceof DOMException) return t('upload.unreadable');
-  const detail = sentence({ message: error instanceof Error ? error.message : '' });
+  const detail = error instanceof Error && spoken().language === 'en' ? detailOf(error) : undefined;
   const interrupted = t('upload.interrupted');
   return sentence(error, {
-    too_long: `${t('upload.tooLarge')} ${detail}`,
-    forbidden: detail,
+    too_long: `${t('upload.tooLarge')} ${detail ?? ''}`.trim(),
+    forbidden: detail ?? '',
     read_only: t('upload.diskFull'),
     offline: interrupted,
     unavailable: interrupted,

@@ -1,7 +1,7 @@
 // A scheduled message in a list, with its actions.
 
 import { LaterApi, mentioned, type ScheduledFailure, type ScheduledMessage } from '@hubbub/sdk';
-import { useEffect, useState, type ReactNode } from 'react';
+import { useEffect, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { useConfirm } from '../components/Confirm';
 import { Icon } from '../components/Icon';
@@ -9,15 +9,12 @@ import { Badge } from '../components/List';
 import { useApi } from '../model/api';
 import { fromWire } from '../model/compose';
 import { roomLabel } from '../model/names';
-import { getApp, toast, useApp } from '../model/state';
+import { toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
-import { wireText } from '../model/wireText';
-import { DialogMessageField } from '../room/DialogMessageField';
 import { say } from '../words';
 import { sentence } from '../words/errors';
 import { t } from '../words/features/later';
 import { t as search } from '../words/features/search';
-import { TimeDialog } from './TimeDialog';
 import { whenOf } from './times';
 
 const report = (error: unknown): void => toast(sentence(error, { id_conflict: t('tooLate'), not_found: t('tooLate') }));
@@ -25,7 +22,12 @@ const report = (error: unknown): void => toast(sentence(error, { id_conflict: t(
 /** A `forbidden` without a reason may be the text of the operator's before-send hook, so it is shown as it is. */
 const explain = (failure: ScheduledFailure): string => sentence({ ...failure, message: failure.detail }, { forbidden: failure.detail });
 
-export function ScheduledRow({ message }: { message: ScheduledMessage }): ReactNode {
+interface RowProps {
+  message: ScheduledMessage;
+  onEdit: (message: ScheduledMessage) => void;
+}
+
+export function ScheduledRow({ message, onEdit }: RowProps): ReactNode {
   const { room, thread, state, failure } = message;
   const engine = useEngine();
   const place = useApp((app) => app.rooms[room] && roomLabel(app, room));
@@ -54,14 +56,13 @@ export function ScheduledRow({ message }: { message: ScheduledMessage }): ReactN
         </p>
       ))}
       {failure && <p className="text-sm wrap-anywhere text-danger">{explain(failure)}</p>}
-      {state !== 'sending' && <Actions message={message} />}
+      {state !== 'sending' && <Actions message={message} onEdit={onEdit} />}
     </li>
   );
 }
 
-function Actions({ message }: { message: ScheduledMessage }): ReactNode {
+function Actions({ message, onEdit }: RowProps): ReactNode {
   const api = useApi(LaterApi);
-  const [editing, setEditing] = useState(false);
   const [confirmation, confirm] = useConfirm();
   const askToDelete = (): void =>
     confirm({
@@ -76,50 +77,13 @@ function Actions({ message }: { message: ScheduledMessage }): ReactNode {
       <button type="button" className="btn btn-quiet" onClick={() => void api.sendNow(message.id).catch(report)}>
         {t('sendNow')}
       </button>
-      <button type="button" className="btn btn-quiet" onClick={() => setEditing(true)}>
+      <button type="button" className="btn btn-quiet" onClick={() => onEdit(message)}>
         {t('edit')}
       </button>
       <button type="button" className="btn btn-quiet text-danger" onClick={askToDelete}>
         {say('delete')}
       </button>
-      {editing && <EditDialog message={message} onClose={() => setEditing(false)} />}
       {confirmation}
     </div>
-  );
-}
-
-function EditDialog({ message, onClose }: { message: ScheduledMessage; onClose: () => void }): ReactNode {
-  const engine = useEngine();
-  const api = useApi(LaterApi);
-  const [draft, setDraft] = useState(() => fromWire(message.text, getApp().people));
-  const [attachments, setAttachments] = useState(message.attachments ?? []);
-  const save = async (at: number): Promise<void> => {
-    await api.schedule({ ...message, at, attachments, text: await wireText(engine, message.room, draft) }, message.id);
-  };
-  return (
-    <TimeDialog title={t('editTitle')} action={say('save')} initial={message.at} onPick={save} onClose={onClose}>
-      <DialogMessageField
-        label={t('text')}
-        room={message.room}
-        className="min-h-28"
-        required={attachments.length === 0}
-        draft={draft}
-        onChange={setDraft}
-      />
-      {attachments.map((file) => (
-        <p key={file.id} className="flex items-center gap-1.5 text-sm">
-          <Icon name="file" size={16} />
-          <bdi className="truncate">{file.name}</bdi>
-          <button
-            type="button"
-            className="icon-btn ms-auto"
-            aria-label={t('removeFile', { name: file.name })}
-            onClick={() => setAttachments(attachments.filter((each) => each !== file))}
-          >
-            <Icon name="close" size={18} />
-          </button>
-        </p>
-      ))}
-    </TimeDialog>
   );
 }

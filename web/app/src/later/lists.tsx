@@ -1,6 +1,6 @@
 // The lists of reminders and scheduled messages on the Activity page.
 
-import { LaterApi, type Reminder, type ScheduledMessage } from '@hubbub/sdk';
+import { LaterApi, type Reminder } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { List } from '../components/List';
 import { useApi } from '../model/api';
@@ -9,9 +9,9 @@ import { t } from '../words/features/later';
 import { ReminderRow } from './ReminderRow';
 import { ScheduledRow } from './ScheduledRow';
 import { hasFailed, isDue, useLater } from './store';
+import { useScheduledEditor } from './useScheduledEditor';
 
 const reminderRow = (reminder: Reminder): ReactNode => <ReminderRow key={`${reminder.room}/${reminder.seq}`} reminder={reminder} />;
-const scheduledRow = (message: ScheduledMessage): ReactNode => <ScheduledRow key={message.id} message={message} />;
 
 /** Fetches the list again for display: no signal reports that a reminder's message was edited or deleted. */
 function useFresh<Item>(synced: Item[] | undefined, load: () => Promise<Item[]>): Loaded<Item[]> {
@@ -32,10 +32,14 @@ export function Reminders(): ReactNode {
 export function Scheduled(): ReactNode {
   const api = useApi(LaterApi);
   const source = useFresh(useLater().scheduled, () => api.scheduled());
+  const [editor, edit] = useScheduledEditor();
   return (
-    <List source={source} items={source.data ?? []} empty={t('noScheduled')}>
-      {scheduledRow}
-    </List>
+    <>
+      <List source={source} items={source.data ?? []} empty={t('noScheduled')}>
+        {(message) => <ScheduledRow key={message.id} message={message} onEdit={edit} />}
+      </List>
+      {editor}
+    </>
   );
 }
 
@@ -44,10 +48,16 @@ export function NeedsAttention(): ReactNode {
   const api = useApi(LaterApi);
   const { scheduled = [], reminders } = useLater();
   const { data = [] } = useFresh(reminders, () => api.reminders());
+  const [editor, edit] = useScheduledEditor();
   return (
-    <ul aria-label={t('attention')} className="divide-y divide-line rounded-xl border border-line bg-raised">
-      {scheduled.filter(hasFailed).map(scheduledRow)}
-      {data.filter(isDue).map(reminderRow)}
-    </ul>
+    <>
+      <ul aria-label={t('attention')} className="divide-y divide-line rounded-xl border border-line bg-raised">
+        {scheduled.filter(hasFailed).map((message) => (
+          <ScheduledRow key={message.id} message={message} onEdit={edit} />
+        ))}
+        {data.filter(isDue).map(reminderRow)}
+      </ul>
+      {editor}
+    </>
   );
 }

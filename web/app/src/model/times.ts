@@ -9,6 +9,7 @@ const make = (locale: string) => ({
   day: new Intl.DateTimeFormat(locale, { weekday: 'long', day: 'numeric', month: 'long' }),
   dayWithYear: new Intl.DateTimeFormat(locale, { weekday: 'short', day: 'numeric', month: 'long', year: 'numeric' }),
   short: new Intl.DateTimeFormat(locale, { day: 'numeric', month: 'short' }),
+  shortWithYear: new Intl.DateTimeFormat(locale, { day: 'numeric', month: 'short', year: 'numeric' }),
   week: new Intl.DateTimeFormat(locale, { weekday: 'short' }),
   relative: new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }),
 });
@@ -22,6 +23,7 @@ function formats() {
 
 const DAY = 86_400_000;
 const midnight = (at: number): number => new Date(at).setHours(0, 0, 0, 0);
+const isSameYear = (at: number, now: number): boolean => new Date(at).getFullYear() === new Date(now).getFullYear();
 
 export const clockOf = (at: number): string => formats().clock.format(at);
 export const exactOf = (at: number): string => formats().exact.format(at);
@@ -32,13 +34,13 @@ export function dayOf(at: number, now = Date.now()): string {
   const { relative, day, dayWithYear } = formats();
   const days = Math.round((midnight(now) - midnight(at)) / DAY);
   if (days === 0 || days === 1) return capital(relative.format(-days, 'day'));
-  return new Date(at).getFullYear() === new Date(now).getFullYear() ? day.format(at) : dayWithYear.format(at);
+  return isSameYear(at, now) ? day.format(at) : dayWithYear.format(at);
 }
 
 export function briefOf(at: number, now = Date.now()): string {
-  const { clock, week, short } = formats();
+  const { clock, week, short, shortWithYear } = formats();
   const days = Math.round((midnight(now) - midnight(at)) / DAY);
-  return days === 0 ? clock.format(at) : days < 7 && days > 0 ? week.format(at) : short.format(at);
+  return days === 0 ? clock.format(at) : days < 7 && days > 0 ? week.format(at) : (isSameYear(at, now) ? short : shortWithYear).format(at);
 }
 
 export function agoOf(at: number, now = Date.now()): string {

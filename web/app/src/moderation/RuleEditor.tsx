@@ -4,6 +4,7 @@ import type { ModerationRule, ModerationScope, RuleAction, RuleKind, RuleSensiti
 import { useId, useState, type ReactNode } from 'react';
 import { Field, SelectField } from '../components/Form';
 import { listOf, say, splitWords } from '../words';
+import { codeOf } from '../words/errors';
 import { t as common } from '../words/features/moderation';
 import { t } from '../words/features/moderation-admin';
 import { FormDialog } from './dialogs';
@@ -13,6 +14,7 @@ import { DurationOptions, TIMEOUTS } from './Duration';
 const KINDS: readonly RuleKind[] = ['words', 'profanity', 'patterns', 'blocked_links', 'allowed_links', 'duplicate_flood', 'mention_flood'];
 const ACTIONS: readonly RuleAction[] = ['block', 'flag', 'timeout'];
 const SENSITIVITIES: readonly RuleSensitivity[] = ['low', 'medium', 'high'];
+const NEED_VALUES: ReadonlySet<RuleKind> = new Set(['words', 'patterns', 'blocked_links']);
 const PIECES_SHOWN = 50;
 
 export function RuleEditor({
@@ -46,8 +48,18 @@ export function RuleEditor({
     .flatMap((words) => (words.length > 1 ? words : []))
     .sort((a, b) => a.length - b.length);
   const rule = { ...draft, name: draft.name.trim() || t(`kind.${kind}`), values };
+  const save = async (): Promise<void> => {
+    if (NEED_VALUES.has(kind) && !values?.length) throw new Error(t('values.missing'));
+    await onSave(rule).catch((error: unknown) => {
+      if (codeOf(error) !== 'bad_request') throw error;
+      // The server quotes the entry that it refuses.
+      const { message } = error as Error;
+      const value = values?.find((each) => message.includes(`"${each}" `) || message.includes(`\`${each}\`: `));
+      throw new Error(value ? t(kind === 'patterns' ? 'values.badPattern' : 'values.invalid', { value }) : t('rules.tooLarge'));
+    });
+  };
   return (
-    <FormDialog wide title={initial.name || t('rules.new')} action={say('save')} onSubmit={() => onSave(rule)} onClose={onClose}>
+    <FormDialog wide title={initial.name || t('rules.new')} action={say('save')} onSubmit={save} onClose={onClose}>
       <Field
         data-first
         label={say('name')}

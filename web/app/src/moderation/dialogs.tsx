@@ -12,6 +12,7 @@ import { useBusy } from '../rooms/useBusy';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
 import { say } from '../words';
+import type { Causes } from '../words/errors';
 import { t } from '../words/features/moderation';
 import { useSetBlocked } from './Blocked';
 import { DurationOptions, TIMEOUTS } from './Duration';
@@ -34,6 +35,7 @@ export function FormDialog({
   hint,
   action,
   wide,
+  causes,
   onSubmit,
   onClose,
   children,
@@ -42,6 +44,7 @@ export function FormDialog({
   hint?: string;
   action: string;
   wide?: boolean;
+  causes?: Causes;
   onSubmit: (value: FieldValue) => Promise<unknown>;
   onClose: Close;
   children?: ReactNode;
@@ -53,7 +56,7 @@ export function FormDialog({
         className="space-y-4"
         onSubmit={(event) => {
           const value = submitted(event);
-          void run(() => onSubmit(value).then(onClose));
+          void run(() => onSubmit(value).then(onClose), causes);
         }}
       >
         {children}
@@ -128,7 +131,14 @@ export function SanctionDialog({ user, reaches, onClose }: { user: UserId; reach
     toast(t(`${kind}.done`, { name }));
   };
   return (
-    <FormDialog title={t('sanction')} hint={name} action={t(kind)} onSubmit={apply} onClose={onClose}>
+    <FormDialog
+      title={t('sanction')}
+      hint={name}
+      action={t(kind)}
+      causes={{ bad_request: t('sanction.refused') }}
+      onSubmit={apply}
+      onClose={onClose}
+    >
       <SelectField
         data-first
         label={t('action')}

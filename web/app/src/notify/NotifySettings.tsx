@@ -42,9 +42,9 @@ export default function NotifySettings(): ReactNode {
         hint={t('keywords.hint')}
         value={draft ?? preferences.keywords.join(', ')}
         onChange={(event) => setDraft(event.target.value)}
-        onBlur={() => void run(saveKeywords)}
+        onBlur={() => void run(saveKeywords, { bad_request: t('keywords.tooMany') })}
         onKeyDown={(event) => {
-          if (event.key === 'Enter' && !event.nativeEvent.isComposing) void run(saveKeywords);
+          if (event.key === 'Enter' && !event.nativeEvent.isComposing) void run(saveKeywords, { bad_request: t('keywords.tooMany') });
         }}
       />
       <ErrorText>{error}</ErrorText>

@@ -2,7 +2,7 @@
 
 import type { QuietHours } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
-import { Field, SelectField } from '../components/Form';
+import { ErrorText, Field, SelectField } from '../components/Form';
 import { Toggle } from '../components/Toggle';
 import { exactOf } from '../model/times';
 import { spoken } from '../words';
@@ -34,6 +34,17 @@ export function PauseField({ until, onChange }: { until: number; onChange: (unti
 export function QuietHoursFields({ stored, onChange }: { stored?: QuietHours; onChange: (hours: QuietHours) => void }): ReactNode {
   const local = Intl.DateTimeFormat().resolvedOptions().timeZone;
   const hours = stored ?? { enabled: false, start: '22:00', end: '07:00', time_zone: local };
+  /** Times that were entered but not saved. Moving the period passes through equal times, which the server refuses. */
+  const [draft, setDraft] = useState<Partial<Pick<QuietHours, 'start' | 'end'>>>({});
+  const [isInvalid, setIsInvalid] = useState(false);
+  const shown = { ...hours, ...draft };
+  const saveTimes = (): void => {
+    const isValid = shown.start !== '' && shown.end !== '' && shown.start !== shown.end;
+    setIsInvalid(!isValid);
+    if (!isValid) return;
+    setDraft({});
+    if (shown.start !== hours.start || shown.end !== hours.end) onChange(shown);
+  };
   return (
     <>
       <Toggle label={t('quiet')} hint={t('quiet.hint')} checked={hours.enabled} onChange={(enabled) => onChange({ ...hours, enabled })} />
@@ -41,15 +52,14 @@ export function QuietHoursFields({ stored, onChange }: { stored?: QuietHours; on
         <div className="flex flex-wrap gap-3">
           {(['start', 'end'] as const).map((name) => (
             <Field
-              key={`${name} ${hours[name]}`}
+              key={name}
               label={t(`quiet.${name}`)}
               type="time"
               dir="ltr"
               required
-              defaultValue={hours[name]}
-              onBlur={({ target: { value } }) => {
-                if (value && value !== hours[name]) onChange({ ...hours, [name]: value });
-              }}
+              value={shown[name]}
+              onChange={(event) => setDraft({ ...draft, [name]: event.target.value })}
+              onBlur={saveTimes}
             />
           ))}
           <SelectField
@@ -63,6 +73,7 @@ export function QuietHoursFields({ stored, onChange }: { stored?: QuietHours; on
           </SelectField>
         </div>
       )}
+      <ErrorText>{hours.enabled && isInvalid && t('quiet.invalid')}</ErrorText>
     </>
   );
 }

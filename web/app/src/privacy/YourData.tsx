@@ -13,7 +13,7 @@ import { exactOf } from '../model/times';
 import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
-import { codeOf } from '../words/errors';
+import type { Refusal } from '../words/denials';
 import { t } from '../words/features/privacy';
 import { usePolling } from '../model/usePolling';
 
@@ -90,7 +90,7 @@ function DeleteAccount(): ReactNode {
   const [confirming, setConfirming] = useState(false);
   const erase = async (proof: Reauthentication): Promise<void> => {
     const { receipt } = await api.deleteAccount(proof).catch((error: unknown) => {
-      throw codeOf(error) === 'forbidden' ? new Error(t('lastAdmin')) : error;
+      throw (error as Refusal).reason === 'only_administrator' ? new Error(t('lastAdmin')) : error;
     });
     go(`/receipt#${receipt}`);
     await engine.logOut();

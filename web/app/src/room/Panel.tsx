@@ -8,6 +8,7 @@ import type { Content } from '../model/message';
 import { timeOf } from '../model/rows';
 import { useApp } from '../model/state';
 import { briefOf } from '../model/times';
+import { useForwardedText } from '../model/useForwardedText';
 import { useToday } from '../model/today';
 import type { Open } from '../rooms/dialogs';
 import { Boundary } from '../shell/Boundary';
@@ -38,7 +39,7 @@ export default function Panel({ view, panel, onClose, onOpen }: { view: View; pa
   );
 }
 
-const Preview = (content: Content): string => usePlain(content);
+const Preview = ({ room, seq, ...content }: Content & { room: string; seq: number }): string => usePlain({ ...content, text: useForwardedText(room, seq, content.text) });
 
 function Pins({ view }: { view: View }) {
   const actions = useActions();
@@ -56,7 +57,7 @@ function Pins({ view }: { view: View }) {
           <li key={event.seq}>
             <button type="button" data-pin={event.seq} className="w-full rounded-lg p-2.5 text-start text-sm hover:bg-hover" onClick={() => actions.jump(event.seq)}>
               <span className="flex items-baseline gap-2"><b className="truncate font-semibold"><ProfileTrigger user={event.user} nested /></b><span className="text-xs text-ink-3">{briefOf(timeOf(event))}</span></span>
-              <span dir="auto" className="line-clamp-3 text-start"><Preview {...content} /></span>
+              <span dir="auto" className="line-clamp-3 text-start"><Preview room={event.room} seq={event.seq} {...content} /></span>
             </button>
           </li>
         ))}

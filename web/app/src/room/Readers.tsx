@@ -6,7 +6,7 @@ import { Avatar } from '../components/Avatar';
 import { Pending } from '../components/List';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { filledPage } from '../model/filledPage';
-import { isLarge } from '../model/receipts';
+import { isJoinMarker, isLarge } from '../model/receipts';
 import { useApp } from '../model/state';
 import { useThreadReceipts } from '../model/threadReceipts';
 import { threadOnlyRoot, threadReaders, useThreads } from '../model/threads';
@@ -20,7 +20,7 @@ export default function Readers({ room, event }: { room: Room; event: Event }): 
   const me = useApp((state) => state.me);
   const large = isLarge(room.state);
   const reached = ({ user, seq, delivered }: ReceiptEntry): boolean =>
-    user !== event.user && user !== me && Math.max(seq, delivered) >= event.seq;
+    user !== event.user && user !== me && Math.max(seq, delivered) >= event.seq && !(event.seq < seq && isJoinMarker(room.log, user, seq));
   const pages = usePages(0, (from) =>
     filledPage(async (after) => {
       const { receipts, cursor } = await client.rest.receipts(event.room, after);

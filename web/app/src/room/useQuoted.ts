@@ -7,6 +7,7 @@ import { useEncryptionHooks } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { useForwardedText } from '../model/useForwardedText';
 import { say } from '../words';
 
 /** `keep` is the seq whose surroundings must stay loaded. */
@@ -19,6 +20,7 @@ export function useQuoted(room: string, seq: number, keep: number): { user: stri
     if (wanted) void engine.client.rooms.load(room, { around: seq, limit: 20 }, keep).catch(() => undefined);
   }, [engine, room, seq, keep, wanted]);
   useEncryptionHooks();
-  const text = usePlain(contentOf(event, marks));
+  const content = contentOf(event, marks);
+  const text = usePlain({ ...content, text: useForwardedText(room, seq, content.text) });
   return { user: event?.user, line: !event ? '…' : marks.deleted || event.body === 'erased' ? say('quote.deleted') : text };
 }

@@ -29,7 +29,6 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
     not_found: invitesText('join.invalid'),
     bad_request: invitesText('join.invalid'),
     archived: say('join.archived'),
-    forbidden: invitesText('join.reused'),
   };
   const accept = (): void =>
     void run(async () => {

@@ -14,6 +14,7 @@ import { useIsBlocked } from '../model/moderation';
 import { roomName } from '../model/names';
 import { useApp } from '../model/state';
 import { briefOf, exactOf } from '../model/times';
+import { useForwardedText } from '../model/useForwardedText';
 import type { Pages } from '../model/usePages';
 import { useQuoted } from '../room/useQuoted';
 import { say } from '../words';
@@ -76,7 +77,7 @@ const DecryptedLine = ({ room, seq }: CurrentMessage): string => useQuoted(room,
 
 /** A reply, for the footer of its root. */
 export function ReplyLine({ message }: { message: CurrentMessage }): ReactNode {
-  const text = usePlain({ text: message.text, imported: false });
+  const text = usePlain({ text: useForwardedText(message.room, message.seq, message.text), imported: false });
   if (useIsBlocked(message.user)) return null;
   return (
     <span className="mt-1 flex items-start gap-2 text-sm">
@@ -92,7 +93,7 @@ export function ReplyLine({ message }: { message: CurrentMessage }): ReactNode {
 }
 
 export function MessageResult({ href, room, message, snippet, place, footer, action }: MessageResultProps): ReactNode {
-  const text = usePlain({ text: message?.text ?? '', imported: false });
+  const text = usePlain({ text: useForwardedText(room, message?.seq, message?.text ?? ''), imported: false });
   const where = useApp(
     ({ rooms: { [room]: known }, people, members, me }) =>
       known && (known.state.kind === 'channel' ? '#' : '') + roomName(known, people, members[room], me),

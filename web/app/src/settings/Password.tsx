@@ -37,6 +37,7 @@ export function Password(): ReactNode {
       <input hidden readOnly autoComplete="username" value={username} />
       <Field name="current" label={say('password.current')} type="password" dir="ltr" autoComplete="current-password" required />
       <NewPasswordFields />
+      <p className="text-sm text-ink-2">{t('password.effects')}</p>
       <ErrorText>{error}</ErrorText>
       {changed && <Notice>{t('password.changed')}</Notice>}
       <button type="submit" className="btn btn-accent" disabled={busy}>

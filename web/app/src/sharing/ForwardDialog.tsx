@@ -1,12 +1,13 @@
 // The menu entry and the dialog that forward a message.
 
-import { SharingApi, SYSTEM_USER, uuidv7, type Event, type RoomState } from '@hubbub/sdk';
+import { FORWARD_TEXT, isForward, messageOf, SharingApi, SYSTEM_USER, uuidv7, type Event, type RoomState } from '@hubbub/sdk';
 import { isSendKey } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useRef, useState, type SyntheticEvent, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { ErrorText } from '../components/Form';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
+import { Toggle } from '../components/Toggle';
 import { usePlain } from '../markdown/usePlain';
 import { useApi } from '../model/api';
 import { isEncrypted } from '../model/encryption';
@@ -24,6 +25,7 @@ import { DestinationLabel, DestinationPicker, roomOf } from '../rooms/Destinatio
 import type { Destination } from '../rooms/destinations';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/sharing';
+import { useShared } from './useShared';
 
 export function ForwardMenuItem({ view, event, showDialog }: MenuItemProps): ReactNode {
   if (isEncrypted(event.room) || event.user === SYSTEM_USER) return null;
@@ -44,7 +46,16 @@ function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onC
   const api = useApi(SharingApi);
   const { settings } = view.room.state;
   const { workspace } = settings;
-  const excerpt = usePlain(contentOf(event, marksWith(view.room, view.marks, event.seq)));
+  const own = contentOf(event, marksWith(view.room, view.marks, event.seq));
+  const isNested = isForward(messageOf(event) ?? {});
+  const shared = useShared(`${isNested ? 'forward' : 'none'} ${event.room}/${event.seq}`, async () =>
+    isNested ? api.original(event.room, event.seq) : { files: [] },
+  );
+  const hasComment = own.text !== FORWARD_TEXT;
+  const [wantsComment, setWantsComment] = useState(false);
+  /** What a forward shows, if that is being forwarded. */
+  const original = wantsComment ? undefined : shared?.message;
+  const excerpt = usePlain(original ? { text: original.text, imported: false } : own);
   const [key] = useState(() => uuidv7());
   const [target, setTarget] = useState<Destination>();
   const [comment, setComment] = useState<Draft>({ text: '', picks: [] });
@@ -59,10 +70,11 @@ function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onC
   useEffect(() => form.current?.querySelector<HTMLElement>('[data-first]')?.focus(), [target]);
   const submit = (submitted: SyntheticEvent): void => {
     submitted.preventDefault();
-    if (!target || busy) return;
+    if (!target || busy || (isNested && !shared)) return;
     const send = async (): Promise<void> => {
       const room = await roomOf(engine, target);
-      await api.forward(room, { room: event.room, seq: event.seq, text: await wireText(engine, room, comment) }, key);
+      const text = await wireText(engine, room, comment);
+      await api.forward(room, { room: event.room, seq: event.seq, text, original: (original && hasComment) || undefined }, key);
       toast(t('sent', { room: roomLabel(getApp(), room) ?? target.name }));
       onClose();
     };
@@ -73,12 +85,15 @@ function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onC
       <form ref={form} className="space-y-3" onSubmit={submit}>
         <blockquote className="rounded-lg border border-line bg-panel px-3 py-2 text-sm">
           <b className="font-semibold">
-            <PersonName id={event.user} />
+            <PersonName id={(original ?? event).user} />
           </b>
           <p dir="auto" className="line-clamp-3 wrap-anywhere">
             {excerpt}
           </p>
         </blockquote>
+        {shared?.message && hasComment && (
+          <Toggle label={t('commentOnly')} hint={t('commentOnly.hint')} checked={wantsComment} onChange={setWantsComment} />
+        )}
         {target ? (
           <>
             <div role="group" aria-label={t('to')} className="flex items-center gap-2.5 ps-2 font-medium">
@@ -95,7 +110,7 @@ function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onC
               onKeyDown={(pressed) => isSendKey(pressed.nativeEvent, enterSends()) && submit(pressed)}
             />
             <ErrorText>{error}</ErrorText>
-            <button type="submit" className="btn btn-accent w-full" disabled={busy}>
+            <button type="submit" className="btn btn-accent w-full" disabled={busy || (isNested && !shared)}>
               {t('forward')}
             </button>
           </>

@@ -15,6 +15,7 @@ import type { View } from '../room/useRoom';
 import { Boundary } from '../shell/Boundary';
 import { t } from '../words/features/search';
 import { pendingReplies, type MergedThread } from './merge';
+import type { ThreadReading } from './useThreadReading';
 import { useThreadScroll } from './useThreadScroll';
 
 const GROUP_MS = 5 * 60_000;
@@ -24,12 +25,13 @@ interface ThreadMessagesProps {
   root: number;
   thread: MergedThread;
   pages: Pages<ThreadPage>;
+  reading: ThreadReading;
   focus: number | null;
 }
 
 const keyAt = (event: SyntheticEvent): string | undefined => (event.target as HTMLElement).closest<HTMLElement>('[data-key]')?.dataset.key;
 
-export function ThreadMessages({ view, root, thread: { first, replies }, pages, focus }: ThreadMessagesProps): ReactNode {
+export function ThreadMessages({ view, root, thread: { first, replies }, pages, reading, focus }: ThreadMessagesProps): ReactNode {
   const { room, kind } = view.room.state;
   const actions = useActions();
   const me = useApp((state) => state.me);
@@ -38,12 +40,12 @@ export function ThreadMessages({ view, root, thread: { first, replies }, pages, 
   const pending = pendingReplies(outbox, room, root, me, replies);
   const all = [...replies, ...pending.map(({ event }) => event)];
   const opened = pages.data?.[0];
-  const firstNew = opened?.read_seq ? replies.find(({ seq }) => seq > opened.read_seq && seq <= opened.summary.last_seq)?.seq : undefined;
+  const { firstNew } = reading;
   const { scroller, onScroll } = useThreadScroll({
-    room,
-    root,
-    loaded: opened !== undefined,
+    loaded: reading.isReady,
     target: focus ?? firstNew,
+    firstNew,
+    onSeen: reading.markRead,
     last: replies.at(-1)?.seq,
     sending: pending.at(-1)?.event.cmid,
   });

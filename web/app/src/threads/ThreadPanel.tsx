@@ -28,6 +28,7 @@ import { mergeThread, pendingReplies } from './merge';
 import { PanelRoot } from './ThreadLink';
 import { ThreadMessages } from './ThreadMessages';
 import { useRevision } from './useRevision';
+import { useThreadReading } from './useThreadReading';
 import { useThreadTyping } from './useThreadTyping';
 
 interface ThreadPanelProps {
@@ -47,6 +48,8 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const place = useApp((app) => roomLabel(app, id));
   const pages = usePages(useRevision(), (cursor) => api.thread(id, root, { cursor }));
   const thread = useMemo(() => mergeThread(log, root, pages.data ?? []), [log, root, pages.data]);
+  const reading = useThreadReading(id, root, pages, thread.replies);
+  const { markUnread } = reading;
   const view: View = { ...roomView, room: { ...roomView.room, log: { ...log, marks: thread.marks } } };
   const { mode, start, finish } = useMode(threadKey(id, root));
   const [shown, setShown] = useState<Shown | null>(null);
@@ -78,10 +81,11 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
       edit: (event) => withLoaded(event, () => start({ kind: 'edit', seq: event.seq })),
       revise: (entry) => void revise(engine, entry),
       copy: (event) => withLoaded(event, () => roomActions.copy(event)),
+      unreadFrom: (event) => (event.seq === root ? roomActions.unreadFrom(event) : markUnread(event.seq)),
       show: (what, event, anchor) => setShown({ what, event, anchor }),
       openThread: (other) => (other === root ? panel.current?.querySelector('textarea')?.focus() : roomActions.openThread(other)),
     };
-  }, [roomActions, engine, id, root, start]);
+  }, [roomActions, engine, id, root, start, markUnread]);
   const editLast = (): void => {
     const pending = pendingReplies(getApp().outbox, id, root, me, thread.replies).at(-1);
     const last = thread.replies.findLast((event) => event.user === me);
@@ -120,7 +124,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
               <Icon name="close" />
             </button>
           </header>
-          <ThreadMessages view={view} root={root} thread={thread} pages={pages} focus={focus} />
+          <ThreadMessages view={view} root={root} thread={thread} pages={pages} reading={reading} focus={focus} />
           <AssistantDock room={id} thread={root} />
           <TypingLine room={threadKey(id, root)} />
           {!state.settings.archived && !closed && (
@@ -138,6 +142,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
               onSent={() => {
                 setBroadcast(false);
                 setTyping(false);
+                reading.resume();
               }}
               onEditLast={editLast}
             />

@@ -8,5 +8,6 @@ const menu = menuChunk(() => import('./ThreadMenuItems'));
 export const Shortcuts = optional<object>((parts) => parts.Shortcuts);
 export const RoomThreads = optional((parts) => parts.RoomThreads);
 export const ThreadLink = chunk(() => import('./ThreadLink')).optional((module) => module.ThreadLink);
+export const NewReplies = chunk(() => import('./NewReplies')).optional((module) => module.NewReplies);
 export const ReplyMenuItem = menu.optional((module) => module.ReplyMenuItem);
 export const SaveMenuItem = menu.optional((module) => module.SaveMenuItem);

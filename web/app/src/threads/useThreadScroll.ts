@@ -1,41 +1,50 @@
-// Positions a thread at a linked or unread reply, follows its end, and marks it as read once the end is on screen.
+// Positions a thread at a linked or unread reply, follows its end, and reports how far it has been on screen.
 
-import { ThreadsApi } from '@hubbub/sdk';
 import { isSeen, watchSeen } from '@hubbub/sdk/browser';
 import { useEffect, useLayoutEffect, useRef, type RefObject } from 'react';
-import { useApi } from '../model/api';
 
 const END_PX = 40;
-const RETRY_MS = 5_000;
 
 interface ThreadPosition {
-  room: string;
-  root: number;
   loaded: boolean;
   /** The seq to show first, instead of the end. */
   target: number | undefined;
+  firstNew: number | undefined;
   last: number | undefined;
   /** The cmid of the user's latest unsent reply. */
   sending: string | undefined;
+  onSeen: (seq: number) => void;
 }
 
 const isAtEnd = (list: HTMLElement): boolean => list.scrollHeight - list.scrollTop - list.clientHeight < END_PX;
 
-export function useThreadScroll({ room, root, loaded, target, last, sending }: ThreadPosition): {
+/** The seqs of the messages whose last line is in the window, from the top. */
+function visibleIn(list: HTMLElement): number[] {
+  const { top, bottom } = list.getBoundingClientRect();
+  return [...list.querySelectorAll<HTMLElement>('article[data-seq]')].flatMap((row) => {
+    const end = row.getBoundingClientRect().bottom;
+    return end > top && end <= bottom ? Number(row.dataset.seq) : [];
+  });
+}
+
+export function useThreadScroll({ loaded, target, firstNew, last, sending, onSeen }: ThreadPosition): {
   scroller: RefObject<HTMLDivElement | null>;
   onScroll: () => void;
 } {
-  const api = useApi(ThreadsApi);
   const scroller = useRef<HTMLDivElement>(null);
   const following = useRef(true);
   const top = useRef(0);
   const shown = useRef<number>(undefined);
-  const marked = useRef<number>(undefined);
+  const hasSeenFirstNew = useRef(false);
 
   const markRead = (): void => {
-    if (!loaded || !last || last === marked.current || !following.current || !isSeen(scroller.current)) return;
-    marked.current = last;
-    api.markRead(room, root, last).catch(() => setTimeout(() => (marked.current = undefined), RETRY_MS));
+    if (!loaded || !last || !isSeen(scroller.current)) return;
+    if (following.current) return onSeen(last);
+    if (firstNew === undefined) return;
+    // The marker covers everything before it, so a link to a later reply must not move it.
+    const visible = visibleIn(scroller.current!).filter((seq) => seq >= firstNew && seq <= last);
+    hasSeenFirstNew.current ||= visible[0] === firstNew;
+    if (hasSeenFirstNew.current && visible.length > 0) onSeen(visible.at(-1)!);
   };
   useLayoutEffect(() => {
     const row = loaded && target !== shown.current && scroller.current?.querySelector(`[data-seq="${target}"]`);

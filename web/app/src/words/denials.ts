@@ -1,4 +1,4 @@
-// Translates moderation's refusals, which share the code `forbidden` and differ in their reason.
+// Translates the refusals that share the code `forbidden` and differ in their reason.
 
 import type { ForbiddenReason } from '@hubbub/sdk';
 import { say } from '.';
@@ -23,12 +23,25 @@ const CAUSES = {
   too_many_rooms: 'ownRoomLimit',
   target_too_many_rooms: 'roomLimit',
   target_too_many_requests: 'requestLimit',
+  slow_mode: 'slowMode',
+  over_budget: 'busy',
+  not_permitted: 'notPermitted',
+  suspended: 'suspended',
+  account_disabled: 'disabled',
+  sign_up_closed: 'signUpClosed',
+  passwords_disabled: 'passwords',
+  link_needs_account: 'needsAccount',
+  link_already_used: 'linkUsed',
+  only_sign_in_method: 'onlySignIn',
+  protected_role: 'protected',
 } as const satisfies Partial<Record<ForbiddenReason, string>>;
+
+/** The reasons whose message ends with a moderator's or a rule's own text, after the first colon. */
+const QUOTING: ReadonlySet<string | undefined> = new Set<ForbiddenReason>(['moderation_rule', 'timed_out', 'banned']);
 
 export function denialOf({ reason, message = '', retryAfterMs }: Refusal): string | undefined {
   if (reason === 'slow_mode' && retryAfterMs) return say('denied.slow', { seconds: Math.ceil(retryAfterMs / 1000) });
   const cause = CAUSES[reason as keyof typeof CAUSES];
-  // A moderator's or a rule's own text follows the first colon. The server's advice about a contact is part of the translation.
-  const quoted = reason === 'not_a_contact' ? undefined : /: (.+)/s.exec(message)?.[1];
+  const quoted = QUOTING.has(reason) ? /: (.+)/s.exec(message)?.[1] : undefined;
   return cause && say(`denied.${cause}`) + (quoted ? ` ${say('message.reason', { reason: quoted })}` : '');
 }

@@ -1456,6 +1456,8 @@ export type EventBody =
       role: Role | null;
       /** Member count after this event. */
       members: number;
+      /** If `user` was a member and remains one, the seq of the event that set their former role. Written from feature level 5. */
+      previous?: number | null;
     } }
   /** The room's settings were replaced. */
   | { settings: RoomSettings }
@@ -1629,10 +1631,12 @@ export interface FollowedThreads {
 }
 
 /** Tells apart errors that share a code. Most are restrictions, whose code is `forbidden`. Later releases may add values. */
-export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended" | "over_budget" | "hook_rejected" | "blocked_link_creator" | "too_many_rooms" | "target_too_many_rooms" | "target_too_many_requests" | "target_declined" | "identity_suspended" | "identity_has_account" | "ambiguous_claim" | "call_ended" | "call_full" | "call_needs_livekit" | "media_server_unavailable" | "recipients_changed" | "recipients_ahead" | "device_removed" | "upgrade_pending";
+export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended" | "over_budget" | "hook_rejected" | "blocked_link_creator" | "too_many_rooms" | "target_too_many_rooms" | "target_too_many_requests" | "target_declined" | "identity_suspended" | "identity_has_account" | "ambiguous_claim" | "call_ended" | "call_full" | "call_needs_livekit" | "media_server_unavailable" | "recipients_changed" | "recipients_ahead" | "device_removed" | "upgrade_pending" | "account_disabled" | "sign_up_closed" | "invitation_required" | "passwords_disabled" | "link_needs_account" | "link_already_used" | "identity_unknown" | "identity_taken" | "only_sign_in_method" | "only_administrator" | "protected_role";
 
 /** `POST /v1/rooms/{room}/forwards`. */
 export interface ForwardMessage {
+  /** If the message is a forward with a comment: forward what it shows, instead of the comment. */
+  original?: boolean;
   /** The room of the original. */
   room: RoomId;
   /** The seq of the original. */

@@ -55,7 +55,7 @@ export default {
 
   'error.archived': 'Diese Unterhaltung ist archiviert.',
   'error.bad_answer': 'Der Server hat etwas geantwortet, das diese Seite nicht versteht. Lade die Seite neu.',
-  'error.bad_request': 'Der Server hat das nicht angenommen: {detail}',
+  'error.bad_request': 'Der Server hat das nicht angenommen. Prüfe deine Eingaben.',
   'error.busy': 'Der Server ist überlastet. Versuch es gleich noch einmal.',
   'error.draining': 'Der Server startet neu. Versuch es gleich noch einmal.',
   'error.expired_id': 'Ob das geklappt hat, lässt sich nicht mehr sagen. Schau nach und wiederhole es, falls nicht.',

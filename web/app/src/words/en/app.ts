@@ -55,7 +55,7 @@ export default {
 
   'error.archived': 'This conversation is archived.',
   'error.bad_answer': 'The server sent an unexpected response. Reload the page.',
-  'error.bad_request': '{detail}',
+  'error.bad_request': 'The server did not accept this. Check what you entered.',
   'error.busy': 'The server is overloaded. Try again in a moment.',
   'error.draining': 'The server is restarting. Try again in a moment.',
   'error.expired_id': 'This request is too old to retry safely. Check whether it went through before you send it again.',

@@ -14,6 +14,9 @@ export const t = defineWords(
     badTime: 'Choose a time within the next year.',
     tooMany: 'Your list is full. Delete some entries under Activity.',
     tooLate: 'This message has already been sent or deleted.',
+    sentMeanwhile:
+      'This message was sent or deleted while you were editing it, without your changes. You can copy your text, or schedule it as a new message.',
+    scheduleAsNew: 'Schedule as a new message',
     attention: 'Due reminders and unsent messages',
     scheduleAction: 'Schedule',
     scheduledFor: 'Scheduled for {when}',
@@ -53,6 +56,9 @@ export const t = defineWords(
       badTime: 'Wähle einen Zeitpunkt in den nächsten zwölf Monaten.',
       tooMany: 'Deine Liste ist voll. Lösche Einträge unter Aktivität.',
       tooLate: 'Diese Nachricht wurde bereits gesendet oder gelöscht.',
+      sentMeanwhile:
+        'Diese Nachricht wurde während des Bearbeitens ohne deine Änderungen gesendet oder gelöscht. Du kannst deinen Text kopieren oder als neue Nachricht planen.',
+      scheduleAsNew: 'Als neue Nachricht planen',
       attention: 'Fällige Erinnerungen und nicht gesendete Nachrichten',
       scheduleAction: 'Planen',
       scheduledFor: 'Geplant für {when}',
@@ -91,6 +97,8 @@ export const t = defineWords(
       badTime: 'اختر وقتًا خلال الأشهر الاثني عشر القادمة.',
       tooMany: 'قائمتك ممتلئة. احذف بعض العناصر من النشاط.',
       tooLate: 'سبق إرسال هذه الرسالة أو حذفها.',
+      sentMeanwhile: 'أُرسلت هذه الرسالة أو حُذفت أثناء تعديلك لها، دون تغييراتك. يمكنك نسخ نصك أو جدولته كرسالة جديدة.',
+      scheduleAsNew: 'جدولة كرسالة جديدة',
       attention: 'التذكيرات المستحقة والرسائل غير المرسلة',
       scheduleAction: 'جدولة',
       scheduledFor: 'موعد الإرسال: {when}',
