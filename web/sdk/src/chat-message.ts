@@ -3,6 +3,7 @@
 import { PAGE_DEFAULT, PAGE_MAX } from './core-limits';
 import { messageOf } from './events';
 import { EMPTY_LOG, marksOf, mergeCompactPage } from './log';
+import { standing, type Reaction } from './marks';
 import type { Event, HistoryQuery, Message, Page } from './types';
 
 /** A message with its room, position, time and author. In an encrypted room, `text` is a placeholder and `encrypted` is set. */
@@ -12,6 +13,10 @@ export type ChatMessage = Omit<Event, 'body'> &
     imported?: true;
     /** When the server stored the message, in Unix milliseconds. It differs from `at` only for an imported message. */
     storedAt: number;
+    /** Set in a page of history if the text was edited. */
+    edited?: true;
+    /** Set in a page of history if the message has reactions. */
+    reactions?: Reaction[];
   };
 
 /** Selects a page for `Client.history`. */
@@ -48,12 +53,16 @@ export async function readHistory(fetchPage: (query: HistoryQuery) => Promise<Pa
     const log = mergeCompactPage(EMPTY_LOG, page);
     const older = page.events.flatMap((event) => {
       const message = chatMessageOf(event);
-      const { edits, deleted, custom } = marksOf(log, event.seq);
+      const marks = marksOf(log, event.seq);
+      const { edits, deleted, custom } = marks;
+      const reactions = standing(marks);
       const edit = edits[edits.length - 1];
       if (!message || deleted) return [];
       if (custom) message.custom = custom.custom;
       // An encrypted edit has no text.
       if (edit && !edit.event) message.text = edit.text;
+      if (edit) message.edited = true;
+      if (reactions.length > 0) message.reactions = reactions;
       return message;
     });
     messages = [...older, ...messages];

@@ -6,7 +6,7 @@ import { chatMessageOf, readHistory, type ChatMessage, type HistoryOptions, type
 import { RequestError } from './codes';
 import { confirmations } from './confirmations';
 import { Connection } from './connection';
-import type { Positions } from './delivery';
+import type { PositionChanges, Positions } from './delivery';
 import { storedDevice } from './device';
 import { Emitter } from './emitter';
 import { SYSTEM_USER } from './events';
@@ -189,6 +189,11 @@ export class Client extends Emitter<ClientEvents> {
   /** How far `message` has got. Inside a listener, this includes the current message. */
   get positions(): Positions {
     return this.rooms.positions;
+  }
+
+  /** Returns what has changed in `positions` since the last call, at a cost that does not grow with the rooms. The first call returns all. */
+  takePositionChanges(): PositionChanges {
+    return this.rooms.takePositionChanges();
   }
 
   /**

@@ -15,6 +15,13 @@ export interface Positions {
   rooms: Record<RoomId, number>;
 }
 
+/** What to change in saved `Positions`. */
+export interface PositionChanges {
+  installation: string;
+  /** The new position by room, or null to delete the room's. */
+  rooms: Record<RoomId, number | null>;
+}
+
 export interface DeliveryOptions {
   /** Must not retry. */
   history: (query: { room: RoomId } & HistoryQuery) => Promise<Page>;
@@ -28,6 +35,8 @@ export interface DeliveryOptions {
 export interface Delivery {
   /** A room whose start is still unknown is left out, so that a later client searches for it again. */
   positions(): Positions['rooms'];
+  /** The positions that have changed since the last call. The first call returns all. */
+  takeChanges(): PositionChanges['rooms'];
   /** Sets a room's position, unless it has one. */
   seed(room: RoomId, seq: number): void;
   /** Forgets all positions. The rooms of the next `ready` start at their heads. */
@@ -62,6 +71,8 @@ interface Cursor {
 }
 
 const PAGE = 200;
+/** Halving `PAGE` this often leaves one event. */
+const HALVINGS_MAX = 7;
 const FETCHES_MAX = 4;
 /** Events of resumed rooms follow `ready` at once. Waiting for them saves a request. */
 const RESUME_WAIT_MS = 100;
@@ -78,7 +89,13 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
   const queue = new Set<Cursor>();
   /** Timers that block fetches: of one room after a failure, or of all rooms (`null`) after `ready`. */
   const delays = new Map<Cursor | null, ReturnType<typeof setTimeout>>();
+  /** The rooms whose position may have changed. It is undefined until the first `takeChanges`. */
+  let changed: Set<RoomId> | undefined;
   let fetches = 0;
+  /** The number of pages that have arrived. */
+  let pages = 0;
+  /** Pages shrink while they are lost with the connection, because a slow network may never carry a full one in time. */
+  let halvings = 0;
   let paused = false;
   let me: UserId | undefined;
   /** Whether an unknown room in `ready` starts at the user's join, and not at its head. */
@@ -93,7 +110,21 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
   }
 
   function positions(): Positions['rooms'] {
-    return Object.fromEntries([...cursors.values()].filter(({ seq, search }) => seq || !search).map(({ room, seq }) => [room, seq]));
+    const known = [...cursors.keys()].filter((room) => positionOf(room) !== null);
+    return Object.fromEntries(known.map((room) => [room, positionOf(room)!]));
+  }
+
+  function positionOf(room: RoomId): number | null {
+    const cursor = cursors.get(room);
+    return cursor && (cursor.seq || !cursor.search) ? cursor.seq : null;
+  }
+
+  function takeChanges(): PositionChanges['rooms'] {
+    // Without a prototype, V8 makes a dictionary, and not a hidden class for each room's ID.
+    const rooms = Object.create(null) as PositionChanges['rooms'];
+    for (const room of changed ?? [...Object.keys(saved?.rooms ?? {}), ...cursors.keys()]) rooms[room] = positionOf(room);
+    changed = new Set();
+    return rooms;
   }
 
   function seed(room: RoomId, seq: number): void {
@@ -101,6 +132,7 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
   }
 
   function reset(): void {
+    for (const room of cursors.keys()) changed?.add(room);
     cursors.clear();
     left.clear();
     continues = false;
@@ -120,6 +152,8 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
     clockOffset = now - Date.now();
     onFrame();
     delay(null, RESUME_WAIT_MS);
+    // A listener may save the changes at the first event, and they must then include the rooms after it.
+    for (const room of current) changed?.add(room);
     for (const room of current) advance(room);
   }
 
@@ -158,11 +192,13 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
     const received = logOf(room).spans.flatMap(({ events }) => events.filter(({ seq }) => seq > after));
     for (const event of received) emit(cursor, event);
     left.set(room, cursor.seq);
+    changed?.add(room);
   }
 
   function advance(room: RoomId, fetched: readonly Event[] = []): void {
     const cursor = cursors.get(room);
     if (!cursor) return;
+    changed?.add(room);
     cursor.head = Math.max(cursor.head, logOf(room).head);
     if (!hasListener() && !saved) Object.assign(cursor, { seq: cursor.head, search: undefined });
     while (!paused && hasListener() && !cursor.search) {
@@ -177,6 +213,7 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
 
   function emit(cursor: Cursor, event: Event): void {
     cursor.seq = event.seq;
+    changed?.add(cursor.room);
     onEvent(event);
   }
 
@@ -195,11 +232,14 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
 
   async function fetchPage(cursor: Cursor): Promise<void> {
     const { room, seq, search } = cursor;
+    const pagesBefore = pages;
     let events: Event[] | undefined;
     cursor.fetching = true;
     fetches++;
     try {
-      const page = await history({ room, limit: PAGE, ...(search ? { before: search.before } : { after: seq }) });
+      const page = await history({ room, limit: PAGE >> halvings, ...(search ? { before: search.before } : { after: seq }) });
+      pages++;
+      if (halvings) halvings--;
       const isUsable = page.events.length > 0 ? search || page.from === seq + 1 : cursor.behind && page.head === seq;
       if (!isUsable) throw new RequestError('unavailable', 'history is not readable yet');
       if (page.to >= page.head) cursor.behind = false;
@@ -209,7 +249,11 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
       if (start !== undefined) Object.assign(cursor, { seq: start, search: undefined });
       events = page.events;
     } catch (error) {
-      onFailure(cursor, error as Error);
+      const { code } = error as Partial<RequestError>;
+      if (code === 'offline' && halvings < HALVINGS_MAX) halvings++;
+      // The page did not fit behind another one, which has arrived since.
+      if (code === 'busy' && pages > pagesBefore && !(error as RequestError).retryAfterMs) queue.add(cursor);
+      else onFailure(cursor, error as Error);
     }
     cursor.fetching = false;
     fetches--;
@@ -235,5 +279,5 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
     delays.set(cursor, setTimeout(proceed, ms));
   }
 
-  return { positions, seed, reset, onReady, onFrame, pause, onListener, onBehind, add, remove, advance };
+  return { positions, takeChanges, seed, reset, onReady, onFrame, pause, onListener, onBehind, add, remove, advance };
 }

@@ -2,7 +2,7 @@
 export { Addresses, type Address } from './addresses';
 export { Client, type ClientInit, type ClientOptions } from './client';
 export type { ChatMessage, HistoryOptions, HistoryPage } from './chat-message';
-export type { Positions } from './delivery';
+export type { PositionChanges, Positions } from './delivery';
 export { AudienceApi } from './audience';
 export { Auth } from './auth';
 export { AnswerWatcher } from './answer-watcher';

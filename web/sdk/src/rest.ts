@@ -19,7 +19,8 @@ export async function ask<T>(base: string, path: string, access: string | null, 
     method: asking.method ?? 'GET',
     credentials: 'same-origin',
     // React Native's `fetch` has no cache modes. It would add a query parameter instead, which the server refuses.
-    cache: 'cache' in Request.prototype ? 'no-store' : undefined,
+    // With one, Chromium also repeats the preflight of each request that has a token or a body.
+    cache: 'cache' in Request.prototype && !access && asking.body === undefined ? 'no-store' : undefined,
     keepalive: asking.keepalive,
     headers: {
       ...(access && { authorization: `Bearer ${access}` }),

@@ -1,7 +1,7 @@
 // The rooms of one person as this client knows them: heads, logs, markers. Turns what the node says into new values; asks for what is missing.
 // Subscribe first (`hello` did), then fill the gap, then merge by seq.
 
-import { orderedDelivery, type Delivery, type Positions } from './delivery';
+import { orderedDelivery, type Delivery, type PositionChanges, type Positions } from './delivery';
 import { Emitter } from './emitter';
 import { messageOf, SYSTEM_USER } from './events';
 import { eraseRemoved, skipExpired } from './expiry';
@@ -117,6 +117,11 @@ export class Rooms extends Emitter<RoomsEvents> {
     return { installation: this.installation, rooms: this.delivery.positions() };
   }
 
+  /** See `Client.takePositionChanges`. */
+  takePositionChanges(): PositionChanges {
+    return { installation: this.installation, rooms: this.delivery.takeChanges() };
+  }
+
   /** Exempts the logs of these rooms from `maxCachedEvents`, until the returned function is called. */
   retain(...rooms: RoomId[]): () => void {
     return this.budget.retain(rooms);
@@ -151,7 +156,9 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.me = ready.user;
     this.early = [];
     const named = new Set(ready.rooms.map((state) => state.room));
-    for (const room of [...this.all.keys()]) if (!named.has(room)) this.remove(room);
+    // A room with a saved position was lost while no client was running, unless `ready` is shortened.
+    const known = new Set([...this.all.keys(), ...(this.isPartial ? [] : Object.keys(this.delivery.positions()))]);
+    for (const room of known) if (!named.has(room)) this.remove(room);
     for (const state of ready.rooms) {
       const before = this.all.get(state.room);
       if (before && state.head - contiguousSeq(before.log) > 100) this.away.add(state.room);

@@ -23,13 +23,15 @@ export interface UploadOptions {
 type BinaryRequest = Omit<RequestInit, 'headers'> & { headers?: Record<string, string>; timeoutMs?: number };
 
 const CHUNK_BYTES_MIN = 256 << 10;
+/** A proxy's limit on request bodies can lower the chunk size down to this. */
+const CEILING_BYTES_MIN = 16 << 10;
 const CHUNK_BYTES_MAX = 32 << 20;
 /** `fetch` reports no upload progress, so chunks are sized to take about this long. */
 const CHUNK_MS = 1000;
 const REQUEST_MS = 120_000;
 const RETRIES_MAX = 6;
 /** Responses to HEAD have no problem body. */
-const CODES_BY_STATUS: Record<number, string> = { 401: 'unauthenticated', 404: 'not_found', 413: 'too_long' };
+const CODES_BY_STATUS: Record<number, string> = { 401: 'unauthenticated', 404: 'not_found' };
 const CHUNK_TYPE = 'application/offset+octet-stream';
 
 /** Sends an authenticated request to the current node, and returns what `read` makes of a success. A stale token is refreshed once. */
@@ -43,6 +45,9 @@ export async function binaryRequest<T = Response>(
     const headers = { ...init.headers, authorization: `Bearer ${await auth.access(stale)}` };
     const result = await sendAbortable(auth.base + path, { ...init, headers }, init.timeoutMs ?? REQUEST_MS, async (response) => {
       if (response.ok) return { value: await read(response) };
+      if (response.status === 413 && !response.headers.get('content-type')?.includes('problem+json')) {
+        throw new RequestError('too_long', 'a proxy refuses requests of this size; raise its limit', undefined, 'proxy_limit');
+      }
       const code = CODES_BY_STATUS[response.status];
       // `readError` would take the missing body for a truncated one, which is a temporary error.
       const isBodiless = code && init.method === 'HEAD';
@@ -64,7 +69,9 @@ export async function uploadResumably(
   const tus = async (method: string, path: string, headers: Record<string, string> = {}, body?: ArrayBuffer | Blob): Promise<Headers> =>
     (await binaryRequest(auth, `/v1/uploads${path}`, { method, headers: { ...headers, 'tus-resumable': '1.0.0' }, body, signal })).headers;
   let [id, offset, chunkBytes, failures] = [options.resume, null as number | null, CHUNK_BYTES_MIN, 0];
+  let ceiling = CHUNK_BYTES_MAX;
   while (!id || offset !== content.size) {
+    let sentBytes = 0;
     try {
       if (!id) {
         const metadata = `room ${toBase64(room)},filename ${toBase64(name)},filetype ${toBase64(content.type)},exact ${toBase64(String(exact))}`;
@@ -76,16 +83,23 @@ export async function uploadResumably(
         offset = Number(required(state, 'upload-offset'));
       } else {
         // Reading first tells an unreadable file from a network failure. React Native's blobs can only be sent.
-        const slice: Blob = content.slice(offset, offset + chunkBytes, CHUNK_TYPE);
+        const slice: Blob = content.slice(offset, offset + Math.min(chunkBytes, ceiling), CHUNK_TYPE);
         const [chunk, started] = [(await slice.arrayBuffer?.()) ?? slice, Date.now()];
+        sentBytes = slice.size;
         const headers = { 'upload-offset': String(offset), 'content-type': CHUNK_TYPE };
         [offset, failures] = [Number(required(await tus('PATCH', `/${id}`, headers, chunk), 'upload-offset')), 0];
-        chunkBytes =
-          Date.now() - started < CHUNK_MS ? Math.min(chunkBytes * 2, CHUNK_BYTES_MAX) : Math.max(chunkBytes / 2, CHUNK_BYTES_MIN);
+        chunkBytes = Date.now() - started < CHUNK_MS ? Math.min(chunkBytes * 2, ceiling) : Math.max(chunkBytes / 2, CHUNK_BYTES_MIN);
       }
       onProgress?.(offset, id);
     } catch (error) {
-      if (!(error instanceof RequestError) || !error.temporary || error.code === 'read_only' || failures === RETRIES_MAX) throw error;
+      if (!(error instanceof RequestError)) throw error;
+      if (error.reason === 'proxy_limit' && sentBytes > CEILING_BYTES_MIN) {
+        ceiling = Math.ceil(sentBytes / 2);
+        continue;
+      }
+      // A proxy's 413 looks like a network failure to a page on another origin, and if the proxy resets the connection.
+      if (error.code === 'offline' && sentBytes > CHUNK_BYTES_MIN) ceiling = Math.max(Math.ceil(sentBytes / 2), CHUNK_BYTES_MIN);
+      if (!error.temporary || error.code === 'read_only' || failures === RETRIES_MAX) throw error;
       [offset, chunkBytes] = [null, CHUNK_BYTES_MIN];
       const delay = Math.max(error.retryAfterMs ?? 0, backoff(++failures, Math.random()));
       await new Promise((resolve) => setTimeout(resolve, delay));

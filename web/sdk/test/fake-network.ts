@@ -29,6 +29,8 @@ export class FakeNetwork {
   webSockets: 'allowed' | 'slow' | 'refused' | 'ignored' | 'silent' = 'refused';
   isDown = false;
   isBuffering = false;
+  /** Cuts a streaming response at this age. */
+  responseMsMax = 0;
   openStatus = 200;
   retryAfterS = 0;
   /** What happens to the next requests on streams. */
@@ -75,7 +77,7 @@ export class FakeNetwork {
     if (fault === 'hang') return hang();
     if (fault === 'busy') return Response.json({ code: 'busy' }, { status: 503 });
     if (typeof fault === 'number') return new Response('<html>', { status: fault });
-    const response = await this.onRequest(url.href, init);
+    const response = await this.onRequest(url, init);
     if (fault === 'lost') throw new TypeError('the response was lost');
     return response;
   }
@@ -103,21 +105,25 @@ export class FakeNetwork {
         stream.unsent = '';
         for (let at = 0; at < bytes.length; at += CHUNK_BYTES) body.enqueue(bytes.slice(at, at + CHUNK_BYTES));
       };
-      signal.addEventListener('abort', () => {
+      const abort = (): void => {
         this.remove(streamUrl);
         body.error(new Error('aborted'));
-      });
+      };
+      signal.addEventListener('abort', abort);
+      if (this.responseMsMax) setTimeout(abort, this.responseMsMax);
       write(opened);
     };
     return new Response(new ReadableStream({ start }), EVENT_STREAM);
   }
 
-  private async onRequest(url: string, { method, headers, body }: RequestInit): Promise<Response> {
+  private async onRequest({ origin, pathname, searchParams }: URL, { method, headers, body }: RequestInit): Promise<Response> {
+    const url = origin + pathname;
     const stream = this.streams.get(url);
     const { authorization, 'hubbub-seq': number } = headers as Record<string, string>;
     const seq = Number(number);
     if (!stream || authorization !== 'Bearer secret') return new Response('', { status: 404 });
-    if (method === 'GET') return new Response((stream.polls[seq] ??= await this.nextPiece(stream)), EVENT_STREAM);
+    if (method === 'GET')
+      return new Response((stream.polls[seq] ??= await this.nextPiece(stream, searchParams.get('wait') !== '0')), EVENT_STREAM);
     if (method === 'DELETE') this.remove(url);
     else if (seq > stream.posts) return new Response('', { status: 409 });
     else if (seq === stream.posts) {
@@ -129,8 +135,8 @@ export class FakeNetwork {
     return new Response(null, { status: 204 });
   }
 
-  private async nextPiece(stream: FakeStream): Promise<string> {
-    if (!stream.unsent) {
+  private async nextPiece(stream: FakeStream, waits: boolean): Promise<string> {
+    if (!stream.unsent && waits) {
       await new Promise<void>((resolve) => {
         stream.wake = resolve;
         setTimeout(resolve, 20_000);

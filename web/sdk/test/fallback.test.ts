@@ -42,7 +42,7 @@ describe('choosing the transport', () => {
   test.each<[string, Partial<FakeNetwork>, number, string[]]>([
     ['refuses WebSockets', {}, 2_000, ['stream']],
     ['leaves upgrades unanswered', { webSockets: 'ignored' }, 27_000, ['stream']],
-    ['accepts upgrades but drops all frames', { webSockets: 'silent' }, 62_000, ['stream']],
+    ['accepts upgrades but drops all frames', { webSockets: 'silent' }, 22_000, ['stream']],
     ['also buffers responses', { isBuffering: true }, 4_000, ['stream', 'poll']],
   ])('behind a proxy that %s, a client sends, receives and resumes without an error', async (_, faults, ms, modes) => {
     Object.assign(network, faults);
@@ -64,6 +64,52 @@ describe('choosing the transport', () => {
     const { client, errors } = start({ base: ['http://a', 'http://b', 'http://c'] });
     await pass(30_000);
     expect([client.connection.state, errors]).toEqual(['open', []]);
+  });
+
+  test('a client polls once a limit on the duration of responses has cut two streams', async () => {
+    network.responseMsMax = 15_000;
+    const { client, errors } = start();
+    await pass(120_000);
+    expect([client.connection.state, network.modes, errors]).toEqual(['open', ['stream', 'stream', 'poll'], []]);
+  });
+
+  test('tabs beyond the fourth hold no connection, still send and receive, and take over a free one', async () => {
+    const held = new Set<string>();
+    const request = async (name: string, _: object, hold: (lock: object | null) => unknown): Promise<void> => {
+      if (held.has(name)) return void hold(null);
+      await hold(held.add(name));
+      held.delete(name);
+    };
+    vi.stubGlobal('navigator', { locks: { request } });
+    vi.stubGlobal('location', new URL('http://page'));
+    const fetches = vi.fn(network.fetch);
+    vi.stubGlobal('fetch', fetches);
+    const longPolls = (): number => fetches.mock.calls.filter(([url, { method }]) => method === 'GET' && /stream\/\d+$/.test(url)).length;
+    const tabs = [];
+    for (let count = 0; count < 7; count++, await pass(2_000)) tabs.push(start());
+    const stored = tabs[6]!.post('from the last tab');
+    await pass(1_500);
+    await stored;
+    expect(network.modes).toEqual([...Array<string>(4).fill('stream'), 'poll', 'poll', 'poll']);
+    expect([tabs.map(({ seqs, errors }) => [seqs, errors]), longPolls()]).toEqual([tabs.map(() => [[2], []]), 0]);
+
+    tabs[0]!.client.stop();
+    await pass(1_500);
+    expect(longPolls()).toBe(1);
+    for (const { client } of tabs) client.stop();
+    await pass(1_500);
+    expect(held.size).toBe(0);
+  });
+
+  test('requests that need a preflight have no cache mode, which would bypass the preflight cache', async () => {
+    const fetches = vi.fn(network.fetch);
+    vi.stubGlobal('fetch', fetches);
+    network.isBuffering = true;
+    const { client } = start();
+    await pass(4_000);
+    await client.rest.me();
+    const preflighted = fetches.mock.calls.filter(([, { headers }]) => headers && 'authorization' in headers);
+    expect(new Set(preflighted.map(([, { method, cache }]) => `${method} ${cache}`))).toEqual(new Set(['GET undefined', 'POST undefined']));
   });
 
   test('a viewer takes it too', async () => {
@@ -245,6 +291,15 @@ describe.each([
     await advance(100);
     expect([network.batches, frames, codes, network.streams.size]).toEqual([[1], [], [], 0]);
   });
+});
+
+test('a response that arrives with the close is used before the close is reported', async () => {
+  vi.stubGlobal('fetch', async () => new Response('data: {}\n\nevent: close\ndata: {"code":4001}\n\n'));
+  const order: string[] = [];
+  const onFrame = (): void => void Promise.resolve().then(() => order.push('frame'));
+  openStream('http://server', '?level=5', false, { onOpen() {}, onFrame, onClose: () => order.push('close') });
+  await advance(100);
+  expect(order).toEqual(['frame', 'close']);
 });
 
 test("a proxy's own page in place of a poll ends the connection", async () => {

@@ -79,9 +79,16 @@ const FAILOVER_MS = 3_000;
 /** How long requests in flight can delay a move. */
 const LEAVE_MS = 4_000;
 const RETRY_AFTER_MS_MAX = 60_000;
+/** A connection that ends sooner, and has brought no event or page, does not reset the back-off. */
+const STABLE_MS = 10_000;
 const CLOSE_EVICTED = 4003;
 /** Reconnecting evicts another of the user's clients, so an evicted one waits 4 to 15 s. */
 const EVICTED_STEP = 6;
+
+function bringsNews(frame: ServerEvent): boolean {
+  const start = 'snapshot' in frame ? frame.snapshot : 'subscribed' in frame && frame.subscribed;
+  return start ? start.start === 'resumed' && start.events.length > 0 : 'event' in frame || 'events' in frame || 'history' in frame;
+}
 
 /** `firstStep` is the back-off step of the first retry. */
 export function connectionCore(options: CoreOptions, protocol: Protocol, firstStep: number = 0): Core {
@@ -98,6 +105,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   /** Rises when a socket is dropped, which voids its callbacks. */
   let generation = 0;
   let failures = 0;
+  /** Established connections in a row that ended without having gained anything. */
+  let fruitless = 0;
+  /** From when the established connection resets the back-off. */
+  let stableAt = 0;
   let readyMs = READY_MS;
   /** The delay before the next attempt, or the deadline of a handshake or of a move. */
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -162,11 +173,11 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
 
     let hasOpened = false;
     let hasFrames = false;
-    const onEnd = (code: number): void => {
+    const onEnd = (code: number, wasSilent?: boolean): void => {
       if (!isCurrent()) return;
       avoid(socket!.retryAfterMs);
       // Some proxies accept the upgrade and then drop every frame.
-      if (!hasFrames && !socket!.retryAfterMs) detectBlocking(address);
+      if (!hasFrames && !socket!.retryAfterMs) detectBlocking(address, wasSilent);
       if (isCurrent()) onClose(code);
     };
     const timeoutMs =
@@ -174,7 +185,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     const onTimeout = (): void => {
       // The initial sync of a user in many rooms can take longer, so the next attempt gets more time.
       if (hasOpened) readyMs = Math.min(2 * readyMs, READY_MS_MAX);
-      onEnd(0);
+      onEnd(0, hasOpened && !fallback && options.httpFallback !== false);
     };
     setTimer(onTimeout, timeoutMs);
     socket.onopen = () => {
@@ -202,16 +213,29 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     return (notBefore.get(addresses.now) ?? 0) - Date.now();
   }
 
-  /** Browsers hide why a socket failed. A failure both before and after an HTTP response is not an outage. */
-  function detectBlocking(failed: Address): void {
+  /**
+   * Browsers hide why a socket failed. A failure both before and after an HTTP response is not an outage. An open socket that `wasSilent`
+   * need not fail again: if the node is only slow, the fallback returns to a WebSocket at once.
+   */
+  function detectBlocking(failed: Address, wasSilent?: boolean): void {
     if (reachable.delete(failed)) {
       void import('./fallback')
-        .then((module) => (fallback ??= module.createFallback(options, openWebSocket, connect)).onBlocked(failed.base))
+        .then((module) => {
+          const isNew = !fallback;
+          const message = (fallback ??= module.createFallback(options, openWebSocket, connect)).onBlocked(failed.base);
+          // An attempt that began during the download would wait for a silent proxy again.
+          if (isNew && !message && state === 'connecting') void connect();
+          return message;
+        })
         .catch(() => 'no WebSocket works, and the client cannot load the HTTP fallback; check proxies and the CSP')
         .then((message) => message && protocol.onError(new RequestError('offline', message, undefined, 'websocket_blocked')));
     } else {
       ask(failed.base, '/v1/server', null).then(
-        () => state === 'open' || reachable.add(failed),
+        () => {
+          if (state === 'open') return;
+          reachable.add(failed);
+          if (wasSilent) detectBlocking(failed);
+        },
         () => undefined,
       );
     }
@@ -234,6 +258,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     heartbeat?.onFrame();
     requests.onFrame(frame);
     protocol.onFrame(frame);
+    if (bringsNews(frame)) stableAt = 0;
     if (moveRequest && requests.inFlight.size === 0) move();
   }
 
@@ -259,7 +284,8 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
 
   /** Each address is tried once without growing delays. From then on, every failure doubles the delay. */
   function reconnect(extraDelayMs: number = 0): void {
-    const step = firstStep + Math.max(0, ++failures - addresses.count);
+    if (heartbeat) fruitless = Date.now() < stableAt ? fruitless + 1 : 0;
+    const step = firstStep + Math.max(0, ++failures - addresses.count, fruitless - 1);
     requests.rejectAll();
     addresses.next();
     const askedMs = Math.max(extraDelayMs, avoidedMs());
@@ -285,7 +311,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     reconnect,
     start() {
       if (state !== 'idle' && state !== 'stopped') return;
-      failures = 0;
+      failures = fruitless = 0;
       addresses.shuffle(random);
       if (options.probeOnWake !== false) stopWaking = onWake(probe);
       void connect();
@@ -309,6 +335,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       if (heartbeat) return;
       clearTimeout(timer);
       failures = 0;
+      stableAt = Date.now() + STABLE_MS;
       readyMs = READY_MS;
       reachable.clear();
       heartbeat = startHeartbeat(

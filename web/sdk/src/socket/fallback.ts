@@ -1,4 +1,4 @@
-// Chooses the transport while WebSockets seem blocked: a streaming response, or long polls if a proxy buffers it.
+// Chooses the transport while WebSockets seem blocked: a streaming response, or long polls if a proxy buffers or cuts it.
 // Every attempt tries a WebSocket first, so that an outage alone leaves no client on the fallback. The core loads this file on demand.
 
 import { CLOSE_ABNORMAL, openStream, type Stream } from './stream';
@@ -33,6 +33,8 @@ const CLOSED = 3;
 const HEAD_START_MS = 500;
 /** A response whose first record takes longer is taken to be buffered. */
 const BUFFERED_MS = 2_000;
+/** Two streams in a row that are cut at ages this close to each other have met a proxy's limit on the duration of a response. */
+const SAME_AGE_MS = 2_000;
 const PROBE_TIMEOUT_MS = 10_000;
 /** The delay between two WebSocket probes doubles between these. */
 const PROBE_FIRST_MS = 10_000;
@@ -77,7 +79,14 @@ export function createFallback(
   let isActive = false;
   /** Whether an attempt has begun since a stream or WebSocket last carried a frame. */
   let hasTried = false;
-  let isBuffered = false;
+  let mustPoll = false;
+  /** The age at which the last stream that carried frames ended without a close code, or 0. */
+  let cutAtMs = 0;
+
+  function noteEnd(ageMs: number): void {
+    if (Math.min(ageMs, cutAtMs) > SAME_AGE_MS && Math.abs(ageMs - cutAtMs) < SAME_AGE_MS) mustPoll = true;
+    cutAtMs = ageMs;
+  }
 
   function open(url: string, base: string): WebSocket {
     let hasFrames = false;
@@ -105,22 +114,23 @@ export function createFallback(
     }
 
     function leave(): void {
-      isActive = hasTried = isBuffered = false;
+      isActive = hasTried = mustPoll = false;
       // An established connection moves as if its node had asked, so that no request fails.
       if (hasFrames) socket.onmessage?.({ data: MOVE_FRAME });
       else reconnect();
     }
 
     // React Native's `fetch` cannot read a response before its end.
-    function startStream(isPolling: boolean = isBuffered || !('body' in Response.prototype)): void {
+    function startStream(isPolling: boolean = mustPoll || !('body' in Response.prototype)): void {
       clearTimeout(streamTimer);
       if (!isPolling) streamTimer = setTimeout(() => startStream(true), BUFFERED_MS);
+      const startedAt = Date.now();
       stream?.close();
       stream = openStream(base, url.slice(url.indexOf('?')), isPolling, {
         onOpen() {
           clearTimeout(streamTimer);
           // Not earlier, because a dead node is silent too.
-          isBuffered = isPolling;
+          mustPoll = isPolling;
           socket.readyState = OPEN;
           socket.onopen?.();
         },
@@ -133,6 +143,7 @@ export function createFallback(
           clearTimeout(streamTimer);
           socket.retryAfterMs = retryAfterMs;
           hasStreamFailed = true;
+          if (hasFrames) noteEnd(code === CLOSE_ABNORMAL ? Date.now() - startedAt : 0);
           // The server may have no fallback, so a slow WebSocket must get its chance.
           if (socket.readyState === OPEN || !cancelProbe) end(code);
         },

@@ -1,5 +1,7 @@
 // One connection over plain HTTP: server-sent events or long polls down, and numbered POSTs up.
-// It imports nothing, so that a bundler's lazy chunk shares no code with the first load.
+// It imports nothing from the core, so that a bundler's lazy chunk shares no code with the first load.
+
+import { takeSlot } from './slots';
 
 export interface StreamListener {
   onOpen(): void;
@@ -33,13 +35,14 @@ const RETRY_DELAYS_MS = [100, 300, 1_000];
 const BUSY_DELAY_MS = 200;
 /** How long an ending stream waits for its last POST, or for the node's close code. */
 const LINGER_MS = 1_000;
+/** A tab that may not keep a poll waiting repeats it after a delay that doubles between these. A node keeps a close code for 2 s. */
+const SHORT_POLL_MS_MIN = 30;
+const SHORT_POLL_MS_MAX = 1_000;
 const RECORD_END = '\n\n';
 const RECORD = /^(?:event: (.*)\n)?data: /;
 
-/** `query` is that of the WebSocket's URL, with its `?`. */
+/** `query` is that of the WebSocket's URL, with its `?`. It also polls if other tabs hold the browser's connections. */
 export function openStream(base: string, query: string, isPolling: boolean, listener: StreamListener): Stream {
-  // React Native's `fetch` has no cache modes, and would add a query parameter instead.
-  const cache = 'cache' in Request.prototype ? 'no-store' : undefined;
   const download = new AbortController();
   const inFlight = new Set([download]);
   const queued: string[] = [];
@@ -52,6 +55,10 @@ export function openStream(base: string, query: string, isPolling: boolean, list
   /** Chunks and polls may end inside a record. */
   let unfinished = '';
   let lingerTimer: ReturnType<typeof setTimeout> | undefined;
+  let closeTimer: ReturnType<typeof setTimeout> | undefined;
+  let shortPollMs = SHORT_POLL_MS_MIN;
+  /** Ends the delay between two short polls. */
+  let wakePoll: (() => void) | undefined;
 
   function end(code: number = CLOSE_ABNORMAL, retryAfterMs?: number): void {
     const previous = state;
@@ -59,9 +66,11 @@ export function openStream(base: string, query: string, isPolling: boolean, list
     state = 'closed';
     clearTimeout(lingerTimer);
     for (const controller of inFlight) controller.abort();
+    wakePoll?.();
     // Between two polls there is no response whose end would tell the node.
     if (isPolling && authorization) fetch(url, { method: 'DELETE', headers: { authorization }, keepalive: true }).catch(() => undefined);
-    if (previous === 'running') listener.onClose(code, retryAfterMs);
+    // In a later task, as a WebSocket does, so that the responses that came with the close are used first.
+    if (previous === 'running') closeTimer = setTimeout(() => listener.onClose(code, retryAfterMs));
   }
 
   function endSoon(): void {
@@ -69,13 +78,14 @@ export function openStream(base: string, query: string, isPolling: boolean, list
   }
 
   /** A POST with `body`, or a poll without. Returns undefined if there is no complete response. */
-  async function attempt(seq: number, body?: string): Promise<Reply | undefined> {
+  async function attempt(target: string, seq: number, body?: string): Promise<Reply | undefined> {
     const controller = new AbortController();
     const timer = setTimeout(() => controller.abort(), REQUEST_MS);
     const headers = { authorization: authorization!, 'hubbub-seq': String(seq), ...(body && { 'content-type': 'text/plain' }) };
     inFlight.add(controller);
     try {
-      const response = await fetch(url, { method: body ? 'POST' : 'GET', headers, body, cache, signal: controller.signal });
+      // With a cache mode, Chromium would repeat the preflight of each request. The response forbids storing.
+      const response = await fetch(target, { method: body ? 'POST' : 'GET', headers, body, signal: controller.signal });
       return { status: response.status, type: response.headers.get('content-type'), text: await response.text() };
     } catch {
       return undefined;
@@ -85,9 +95,9 @@ export function openStream(base: string, query: string, isPolling: boolean, list
     }
   }
 
-  async function request(seq: number, body?: string): Promise<Reply | undefined> {
+  async function request(target: string, seq: number, body?: string): Promise<Reply | undefined> {
     for (let retries = 0; state !== 'closed';) {
-      const reply = await attempt(seq, body);
+      const reply = await attempt(target, seq, body);
       if (reply && reply.status < 500 && reply.status !== 429) return reply;
       const delayMs = reply && /"code":\s*"busy"/.test(reply.text) ? BUSY_DELAY_MS : RETRY_DELAYS_MS[retries++];
       if (!delayMs) break;
@@ -104,10 +114,12 @@ export function openStream(base: string, query: string, isPolling: boolean, list
     while (queued.length > 0) {
       let body = queued.shift()!;
       while (queued.length > 0 && body.length + queued[0]!.length <= BATCH_MAX) body += queued.shift()!;
-      const status = (await request(postSeq++, body))?.status;
+      const status = (await request(url, postSeq++, body))?.status;
       // The node has closed the stream, and its close code may still be on the way.
       if (status === 404) return endSoon();
       if (status !== 204) return end(status === 413 ? CLOSE_TOO_LARGE : CLOSE_ABNORMAL);
+      shortPollMs = SHORT_POLL_MS_MIN;
+      wakePoll?.();
     }
     isSending = false;
     if (state === 'closing') end();
@@ -142,14 +154,37 @@ export function openStream(base: string, query: string, isPolling: boolean, list
 
   async function poll(): Promise<void> {
     for (let seq = 0; authorization; seq++) {
-      const reply = await request(seq);
+      const release = await takeSlot(base);
+      const reply = await request(release ? url : `${url}?wait=0`, seq).finally(release);
       // The type tells the node's response from a proxy's own page.
       if (reply?.status !== 200 || !reply.type?.startsWith('text/event-stream')) return;
       consume(reply.text);
+      if (reply.text) shortPollMs = SHORT_POLL_MS_MIN;
+      else if (!release) await untilNextPoll();
     }
   }
 
+  function untilNextPoll(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, shortPollMs);
+      shortPollMs = Math.min(2 * shortPollMs, SHORT_POLL_MS_MAX);
+      wakePoll = () => resolve(clearTimeout(timer));
+    });
+  }
+
   async function run(): Promise<void> {
+    const release = isPolling ? undefined : await takeSlot(base);
+    isPolling = !release;
+    try {
+      if (state === 'running') await receive();
+    } finally {
+      release?.();
+    }
+  }
+
+  async function receive(): Promise<void> {
+    // React Native's `fetch` has no cache modes, and would add a query parameter instead.
+    const cache = 'cache' in Request.prototype ? 'no-store' : undefined;
     const response = await fetch(`${url}${query}${isPolling ? '&poll=1' : ''}`, { cache, signal: download.signal });
     if (!response.ok) return end(CLOSE_ABNORMAL, Number(response.headers.get('retry-after')) * 1000 || undefined);
     if (!isPolling) return read(response.body!);
@@ -167,6 +202,7 @@ export function openStream(base: string, query: string, isPolling: boolean, list
       if (!isSending) void upload();
     },
     close() {
+      clearTimeout(closeTimer);
       if (state !== 'running') return;
       state = 'closing';
       if (isSending) endSoon();
