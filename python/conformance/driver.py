@@ -6,6 +6,7 @@ import sys
 from collections import defaultdict
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from dataclasses import asdict
 from functools import partial
 from urllib.request import urlopen
 
@@ -16,11 +17,13 @@ from hubbub.realtime import (
     Edit,
     Message,
     Password,
+    Positions,
     Reaction,
     ReadMarker,
     RealtimeClient,
     RealtimeError,
     Refused,
+    RoomClosed,
     RoomEvent,
     Typing,
 )
@@ -34,6 +37,10 @@ def describe(message: Message) -> Json:
     optional = {"custom": message.custom, "imported": message.imported, "silent": message.silent}
     fields = {"seq": message.seq, "user": message.user, "text": message.text, "at": message.at}
     return fields | {name: value for name, value in optional.items() if value}
+
+
+def details_of(message: Message) -> Json:
+    return {"edited": message.edited, "reactions": message.reactions}
 
 
 def fetch_token(url: str) -> str:
@@ -52,7 +59,8 @@ class Driver:
 
     def __init__(self, command: Json, tasks: asyncio.TaskGroup) -> None:
         self.name = command["client"]
-        self.client = RealtimeClient(command["urls"], credentials_of(command))
+        positions = Positions(**command["positions"]) if "positions" in command else None
+        self.client = RealtimeClient(command["urls"], credentials_of(command), positions=positions)
         self.has_changes = bool(command.get("changes"))
         self.received: dict[tuple[str, int], Message] = {}
         self.tasks = tasks
@@ -79,7 +87,11 @@ class Driver:
                 return {"sent": await client.signal(command["room"], command["kind"], command["data"])}
             case "history":
                 page = await client.history(command["room"], before=command.get("before"), limit=command["limit"])
-                return {"messages": [describe(message) for message in page.messages], "before": page.before}
+                messages = [describe(each) | (details_of(each) if command.get("details") else {}) for each in page.messages]
+                return {"messages": messages, "before": page.before}
+            case "positions":
+                assert client.positions
+                return {"positions": asdict(client.positions)}
             case "subscribe":
                 room, name, token = map(command.get, ("room", "name", "token"))
                 if "token_url" in command:
@@ -136,6 +148,8 @@ class Driver:
                 match notice:
                     case ReadMarker(room, user, seq):
                         self.report("read", room=room, user=user, seq=seq)
+                    case RoomClosed(room, _, "removed"):
+                        self.report("removed", room=room)
                     case Refused(error):
                         self.report("refused", code=error.code)
                     case Typing(room, users):

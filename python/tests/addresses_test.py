@@ -42,6 +42,13 @@ class AddressesTest(unittest.TestCase):
         self.assertAlmostEqual(addresses.lost(DOWN, 0), 0.5, delta=0.25)
         self.assertLessEqual(addresses.lost(DOWN, QUICK_RETRY_INTERVAL_S), QUICK_RETRY_S)
 
+    def test_only_a_useful_connection_resets_the_back_off(self) -> None:
+        addresses = Addresses(URLS)
+        self.assertLessEqual(addresses.lost(DOWN, 0, was_useful=False), QUICK_RETRY_S)
+        for turn, base in enumerate((0.5, 1, 2, 4, 8, 16, 30), 1):
+            self.assertAlmostEqual(addresses.lost(DOWN, 60 * turn, was_useful=False), base, delta=base / 2)
+        self.assertLessEqual(addresses.lost(DOWN, 600), QUICK_RETRY_S)
+
     def test_a_refusal_holds_its_address_and_a_rate_limit_holds_all(self) -> None:
         addresses = Addresses(URLS)
         full = addresses.current

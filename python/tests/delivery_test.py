@@ -71,6 +71,41 @@ class World:
                 self.delivery.fetched(request["room"], self.page(request), self.now)
 
 
+class PositionChangesTest(unittest.TestCase):
+    def test_applying_the_changes_gives_the_positions(self) -> None:
+        for seed in range(50):
+            rng, world, rooms, installation = random.Random(seed), World(capacity=8), ["a", "b", "c"], "first"
+            saved = {"lost": 3}
+            world.delivery = Delivery(8, world.notices.append, Positions(installation, saved))
+            for room in rooms:
+                world.append(room, created(ME))
+            world.ready(*rooms)
+            for step in range(200):
+                action = rng.randrange(20)
+                if action < 10:
+                    world.append(rng.choice(rooms), rng.choice([text("t"), text("t"), LEAVE, JOIN]), live=action < 8)
+                elif action < 16 and world.delivery.queue:
+                    world.delivery.take()
+                elif action < 19:
+                    world.drain()
+                else:
+                    installation = rng.choice([installation, installation, str(step)])
+                    world.ready(*rng.sample(rooms, 2), installation=installation)
+                changes = world.delivery.take_position_changes()
+                saved = {room: seq for room, seq in (saved | changes.rooms).items() if seq is not None}
+                self.assertEqual(Positions(changes.installation, saved), world.delivery.positions(), seed)
+
+    def test_a_message_changes_only_its_room(self) -> None:
+        world = World()
+        for room in "abc":
+            world.append(room, created(ME))
+        world.ready(*"abc")
+        self.assertEqual(world.delivery.take_position_changes().rooms, {"a": 1, "b": 1, "c": 1})
+        world.append("b", text("one"), text("two"), live=True)
+        world.delivery.take()
+        self.assertEqual(world.delivery.take_position_changes().rooms, {"b": 2})
+
+
 class RandomFaultsTest(unittest.TestCase):
     def test_each_message_of_a_membership_arrives_once_and_in_order(self):
         for seed in range(200):

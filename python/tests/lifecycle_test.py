@@ -238,6 +238,12 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
                 socket = await self.sockets.get()
                 self.assertGreaterEqual(time.monotonic() - refused_at, 0.5)
 
+    async def test_a_callback_whose_access_tokens_are_refused_stops_the_client(self) -> None:
+        self.refused_token = access_token()
+        with self.assertRaises(RealtimeError) as caught:
+            await RealtimeClient(self.url, access_token).__aenter__()
+        self.assertEqual((caught.exception.code, len(self.tokens)), ("unauthenticated", 3))
+
     async def test_a_final_close_code_stops_the_client(self):
         for code in (1009, 4100, 4199):
             async with RealtimeClient(self.url, access_token) as client:

@@ -20,17 +20,20 @@ class Addresses:
         self._order = random.sample(list(self._not_before), len(self._not_before))
         self._failures = 0
         self._lost_at = -math.inf
+        self._fruitless = 0
 
     @property
     def current(self) -> str:
         return self._order[0]
 
-    def lost(self, error: RealtimeError, now: float) -> float:
-        """Return the seconds to wait after a working connection has ended."""
+    def lost(self, error: RealtimeError, now: float, *, was_useful: bool = True) -> float:
+        """Return the seconds to wait after a working connection has ended. Only a useful one resets the back-off."""
+        self._fruitless = 0 if was_useful else self._fruitless + 1
         is_repeated = now - self._lost_at < QUICK_RETRY_INTERVAL_S
         self._lost_at = now
         self._restart()
-        if is_repeated:
+        if is_repeated or self._fruitless > 1:
+            self._failures = max(self._fruitless - 2, 0)
             return self.failed(error, now)
         self._hold(error, now)
         return self._advance(random.uniform(0, QUICK_RETRY_S), now)

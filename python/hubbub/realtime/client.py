@@ -14,7 +14,19 @@ from .errors import RealtimeError
 from .events import history_page
 from .inbox import InboxPage, inbox_page
 from .link import encode
-from .models import HistoryPage, MemberSignal, Message, Notice, Positions, RoomEvent, RoomSignal, RoomView, Sent, Subscription
+from .models import (
+    HistoryPage,
+    MemberSignal,
+    Message,
+    Notice,
+    PositionChanges,
+    Positions,
+    RoomEvent,
+    RoomSignal,
+    RoomView,
+    Sent,
+    Subscription,
+)
 from .outbox import uuid7
 from .session import Session
 from .stream import StreamWriter
@@ -31,7 +43,7 @@ REQUEST_DEPTH_MAX = 32
 class RealtimeClient:
     """A connection as one user, bot or anonymous viewer. Use it once, with `async with`, in one event loop.
 
-    Entering the block waits until the client is signed in, and raises `RealtimeError` if a password or key is refused. The client then
+    Entering the block waits until the client is signed in, and raises `RealtimeError` if the credentials are refused. The client then
     reconnects and retries by itself, so methods wait through an outage; limit them with `asyncio.timeout`.
 
     Args:
@@ -105,9 +117,16 @@ class RealtimeClient:
     def positions(self) -> Positions | None:
         """The position after the last item taken from `messages` or `events`, in each room of which the user is a member.
 
-        Save it after handling a message. It is None until the client has signed in, unless you passed positions.
+        It is None until the client has signed in, unless you passed positions.
         """
         return self._session.delivery.positions()
+
+    def take_position_changes(self) -> PositionChanges | None:
+        """Return what has changed in `positions` since the last call, at a cost that does not grow with the rooms.
+
+        The first call returns all rooms. The result is None as long as `positions` is.
+        """
+        return self._session.delivery.take_position_changes()
 
     def messages(self) -> AsyncIterator[Message]:
         """Iterate over the new messages of all rooms, including your own: each once, and in order within its room.

@@ -22,6 +22,8 @@ T = TypeVar("T")
 LOGGER = logging.getLogger("hubbub.realtime")
 CALLS_MAX = 3
 """With the posts, the fetches and a ping, this stays within the server's 16 requests in flight."""
+TOKEN_RENEWALS_MAX = 2
+"""How often in a row a refused access token from a callback is replaced before the client stops."""
 TOO_BIG, BAD_HELLO, BAD_TOKEN, REVOKED = 1009, 4100, 4101, 4102
 PROTOCOL_ERRORS = (1002, 1003, 1007, 1008, TOO_BIG, BAD_HELLO, *range(4103, 4200))
 
@@ -72,6 +74,7 @@ class Connection:
         """Subscriptions that exist or are being made. An anonymous client connects only while there are any."""
         self._addresses = Addresses(urls)
         self._urgent_calls = 0
+        self._token_refusals = 0
         self._ready_timeout = READY_TIMEOUT_S
         self._authenticator = authenticator
         self._handler = handler
@@ -205,8 +208,12 @@ class Connection:
                     error.retry_after = max(error.retry_after, self.link.retry_after)
                 if not self.is_anonymous or self.viewers:
                     self._handler.notify(Retrying(error))
-                next_delay = addresses.lost if self.link and self.link.was_served else addresses.failed
-                await asyncio.sleep(next_delay(error, time.monotonic()))
+                if self.link and self.link.was_served:
+                    # An anonymous link that only got a refusal has done its job.
+                    was_useful = self.link.was_useful or (self.is_anonymous and not self.viewers)
+                    await asyncio.sleep(addresses.lost(error, time.monotonic(), was_useful=was_useful))
+                else:
+                    await asyncio.sleep(addresses.failed(error, time.monotonic()))
 
     async def _serve(self, url: str) -> None:
         """Return only if the node refused a resume token. The next attempt then uses an access token."""
@@ -228,6 +235,7 @@ class Connection:
         finally:
             self._handler.disconnected()
             if link.was_served:
+                self._token_refusals = 0
                 self._ready_timeout = READY_TIMEOUT_S
             elif link.has_timed_out:
                 # The initial sync of a user in many rooms can take longer.
@@ -271,7 +279,9 @@ class Connection:
             return RealtimeError(f"the server closed the connection with code {code}", "protocol_error")
         if code == BAD_TOKEN and self._authenticator:
             self._authenticator.invalidate()
-            return RealtimeError("the server refused the access token", "unauthenticated", temporary=True)
+            self._token_refusals += 1
+            is_final = self._authenticator.has_callback and self._token_refusals > TOKEN_RENEWALS_MAX
+            return RealtimeError("the server refused the access token", "unauthenticated", temporary=not is_final)
         return RealtimeError(f"the server closed the connection with code {code}")
 
 

@@ -68,6 +68,11 @@ class Authenticator:
         self._tokens: Json = {}
         self._expires_at = 0.0
         self._renewal = asyncio.Lock()
+        self._was_jwt_refused = False
+
+    @property
+    def has_callback(self) -> bool:
+        return callable(self._credentials)
 
     def invalidate(self) -> None:
         self._expires_at = 0
@@ -137,11 +142,15 @@ class Authenticator:
         token = await call_token_callback(credentials, self._callback_timeout)
         try:
             body = {"token": token, "device": self._chosen_device, "label": DEVICE_LABEL}
-            return _read_access_token(token) or await self._post(f"{url}/v1/auth/exchange", body)
+            tokens = _read_access_token(token) or await self._post(f"{url}/v1/auth/exchange", body)
         except RealtimeError as error:
-            # The callback's next token may be better.
-            error.temporary = True
+            is_refused_jwt = not error.temporary and token.count(".") == 2
+            # One JWT may have just expired, and other text is usually an error page of the application's backend.
+            error.temporary = not (is_refused_jwt and self._was_jwt_refused)
+            self._was_jwt_refused |= is_refused_jwt
             raise
+        self._was_jwt_refused = False
+        return tokens
 
     async def _refresh(self, url: str) -> Json | None:
         """Return None if there is no usable refresh token. A revoked one raises, so that signing the device out stops the client."""

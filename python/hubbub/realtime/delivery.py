@@ -16,9 +16,11 @@ from ..models import Json
 from .errors import RealtimeError, backoff
 from .events import membership_after, message_of, room_event_of
 from .join_search import JoinSearch
-from .models import InstallationChanged, Message, Notice, Positions, Reaction, RoomClosed, RoomEvent
+from .models import InstallationChanged, Message, Notice, PositionChanges, Positions, Reaction, RoomClosed, RoomEvent
 
 PAGE_EVENTS = 200
+HALVINGS_MAX = 7
+"""Halving `PAGE_EVENTS` this often leaves one event."""
 FETCHES_MAX = 4
 RESUME_ROOMS_MAX = 200
 """Keeps `hello` small. Other rooms with news are fetched."""
@@ -97,6 +99,13 @@ class Delivery:
         saved_rooms = saved.rooms.items() if saved else ()
         # Ordered by latest activity.
         self._rooms = defaultdict(Room, {room: Room(seq, is_member=True, may_be_member=True) for room, seq in saved_rooms})
+        self._saved_rooms = list(self._rooms)
+        # The rooms whose position may have changed. None until the application first asks.
+        self._changed: set[str] | None = None
+        # The seqs in `queue` by room, without outdated ones.
+        self._queued: defaultdict[str, deque[int]] = defaultdict(deque)
+        # Pages shrink while they are lost with the connection, because a slow network may never carry a full one in time.
+        self._halvings = 0
         self._left: OrderedDict[str, None] = OrderedDict()
         self._lagging: dict[str, None] = {}
         self._fetching: dict[str, JoinSearch | None] = {}
@@ -115,22 +124,34 @@ class Delivery:
             messages = [event for event in self.queue if isinstance(event, Message)]
             self.queue.clear()
             self.queue.extend(messages)
+            self._mark_changed(*self._queued)
+            self._queued.clear()
+            for message in messages[self._outdated :]:
+                self._queued[message.room].append(message.seq)
         self._has_changes = changes
 
     def take(self) -> RoomEvent:
-        self._outdated = max(self._outdated - 1, 0)
-        return self.queue.popleft()
+        event = self.queue.popleft()
+        if self._outdated:
+            self._outdated -= 1
+            return event
+        self._queued[event.room].popleft()
+        if not self._queued[event.room]:
+            del self._queued[event.room]
+        self._mark_changed(event.room)
+        return event
 
     def positions(self) -> Positions | None:
         if self._installation is None or not self._has_positions:
             return None
-        members = ((key, room) for key, room in self._rooms.items() if room.is_member and not room.search)
-        # A client that continues during an absence has to see the removal again.
-        rooms = {key: room.removed_at - 1 if room.removed_at else room.seq for key, room in members}
-        for event in islice(self.queue, self._outdated, None):
-            if event.room in rooms:
-                rooms[event.room] = min(rooms[event.room], event.seq - 1)
-        return Positions(self._installation, rooms)
+        return Positions(self._installation, {key: seq for key in self._rooms if (seq := self._position(key)) is not None})
+
+    def take_position_changes(self) -> PositionChanges | None:
+        if self._installation is None or not self._has_positions:
+            return None
+        keys = [*self._saved_rooms, *self._rooms] if self._changed is None else self._changed
+        self._changed, self._saved_rooms = set(), []
+        return PositionChanges(self._installation, {key: self._position(key) for key in keys})
 
     def resume(self) -> list[Json]:
         """Return the positions for `hello`."""
@@ -227,7 +248,7 @@ class Delivery:
             else:
                 room.must_fetch = False
                 position = {"before": room.search.before} if room.search else {"after": room.seq}
-                requests.append({"room": key, "limit": PAGE_EVENTS, **position})
+                requests.append({"room": key, "limit": PAGE_EVENTS >> self._halvings, **position})
             # A room that is still behind after its page goes to the back of the line.
             del self._lagging[key]
         return requests
@@ -240,6 +261,7 @@ class Delivery:
             self._fetch_failed(key, RealtimeError("the node lags behind", "unavailable", temporary=True), now)
         else:
             room.failures = room.refusals = 0
+            self._halvings = max(self._halvings - 1, 0)
             room.head = max(room.head, page["head"])
             if search and search is room.search and (start := search.read(page)) is not None:
                 room.seq, room.search = start, None
@@ -261,6 +283,18 @@ class Delivery:
                 room.missed_totals = False
         self._classify(key)
 
+    def _position(self, key: str) -> int | None:
+        room = self._rooms.get(key)
+        if room is None or not room.is_member or room.search:
+            return None
+        # A client that continues during an absence has to see the removal again.
+        seq = room.removed_at - 1 if room.removed_at else room.seq
+        return min(seq, self._queued[key][0] - 1) if key in self._queued else seq
+
+    def _mark_changed(self, *keys: str) -> None:
+        if self._changed is not None:
+            self._changed.update(keys)
+
     def _resume(self, snapshot: Json, now: float) -> None:
         """Every seq between a snapshot's events is a reaction. Like a page, a replay may overfill the queue, so that it makes progress."""
         key, first = snapshot["room"], snapshot["from"]
@@ -280,6 +314,7 @@ class Delivery:
 
     def _fetch_failed(self, key: str, error: RealtimeError, now: float) -> None:
         if error.code == "offline":
+            self._halvings = min(self._halvings + 1, HALVINGS_MAX)
             return
         room = self._rooms[key]
         room.must_fetch = True
@@ -307,7 +342,9 @@ class Delivery:
 
     def _check_installation(self, installation: str) -> None:
         if self._installation not in (None, installation):
+            self._mark_changed(*self._rooms)
             self._rooms.clear()
+            self._queued.clear()
             self._left.clear()
             self._lagging.clear()
             self._has_positions, self._outdated = False, len(self.queue)
@@ -348,6 +385,7 @@ class Delivery:
                 room.seq = seq
                 if item:
                     self.queue.append(item)
+                    self._queued[key].append(seq)
                 if is_member is not None:
                     room.removed_at = 0 if is_member else seq
                 if room.removed_at and seq >= room.member_at:
@@ -362,6 +400,7 @@ class Delivery:
     def _classify(self, key: str) -> None:
         """File a room that has changed as lagging, as left or as neither, and forget the oldest left one."""
         room = self._rooms[key]
+        self._mark_changed(key)
         if room.needs_fetch:
             self._lagging[key] = None
         else:

@@ -79,16 +79,23 @@ def membership_after(event: Json, user: str | None) -> bool | None:
 
 def finished_messages(entries: list[Json]) -> dict[int, Message]:
     """Return the messages of a frame for viewers by seq. The server has applied their edits."""
-    return {message.seq: message for entry in entries if (message := message_of(entry["event"]))}
+    return {message.seq: replace(message, edited="edited_at" in entry) for entry in entries if (message := message_of(entry["event"]))}
 
 
 def apply_change(messages: dict[int, Message], change: RoomEvent | None) -> None:
-    """Apply an edit or a deletion, and ignore anything else."""
+    """Apply an edit, a reaction or a deletion, and ignore anything else."""
     match change:
         case Edit(target=target, text=str(text)) if target in messages:
-            messages[target] = replace(messages[target], text=text)
+            messages[target] = replace(messages[target], text=text, edited=True)
+        case Edit(target=target, encrypted=True) if target in messages:
+            messages[target] = replace(messages[target], edited=True)
         case Edit(target=target, custom=dict(custom)) if target in messages:
             messages[target] = replace(messages[target], custom=custom)
+        case Reaction(target=target, emoji=emoji, user=user, on=on) if target in messages:
+            reactions = dict(messages[target].reactions)
+            others = tuple(each for each in reactions.get(emoji, ()) if each != user)
+            reactions[emoji] = (*others, user) if on else others
+            messages[target] = replace(messages[target], reactions={key: users for key, users in reactions.items() if users})
         case Deletion(target=target):
             messages.pop(target, None)
 

@@ -32,6 +32,8 @@ READY_TIMEOUT_S = 30
 """How long an open socket may take to become ready. A busy node queues a `hello` for up to 8 s, and then syncs its rooms."""
 READY_TIMEOUT_MAX_S = 80
 """Above the server's own deadline of 70 s."""
+STABLE_S = 10
+"""A link that ends sooner, and has brought no event or page, does not reset the back-off."""
 INCOMING_BYTES_MAX = 128 << 20
 """`ready` takes several megabytes for 10,000 rooms, more than the library's default limit."""
 
@@ -106,8 +108,13 @@ class Link:
         self._pending: dict[int, Pending] = {}
         self._subscribing: dict[str, int] = {}
         self._heartbeat_s = 0.0
+        self._stable_at = math.inf
         self._sent_at = self._received_at = time.monotonic()
         self._silence_deadline = time.monotonic() + ready_timeout
+
+    @property
+    def was_useful(self) -> bool:
+        return time.monotonic() >= self._stable_at
 
     def send(self, kind: str, body: Json) -> None:
         self._outgoing.put_nowait(encode(kind, body))
@@ -160,6 +167,9 @@ class Link:
         if kind in ("ready", "snapshot") and not self.is_ready:
             self.is_ready = self.was_served = True
             self._heartbeat_s = body["heartbeat_ms"] / 1000
+            self._stable_at = time.monotonic() + STABLE_S
+        if kind in ("event", "events", "history"):
+            self._stable_at = -math.inf
         if kind == "heartbeat":
             self.send("heartbeat", {})
         if kind not in ("ok", "error", "history", "messages", "viewer_page", "rpc", "snapshot"):

@@ -27,6 +27,8 @@ class Message:
         imported: Whether it comes from another system's history. A bot should not answer it.
         silent: Whether the backend sent it without an unread count or a notification.
         stored_at: When the server stored it, in Unix milliseconds. It differs from `at` only for an `imported` message.
+        edited: In history and pins, whether the text was edited.
+        reactions: In a member's history, the ids of the users who have reacted, by emoji.
     """
 
     room: str
@@ -44,6 +46,8 @@ class Message:
     imported: bool = False
     silent: bool = False
     stored_at: int = 0
+    edited: bool = False
+    reactions: Mapping[str, tuple[str, ...]] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,6 +192,19 @@ class Positions:
 
     installation: str
     rooms: Mapping[str, int]
+
+
+@dataclass(frozen=True, slots=True)
+class PositionChanges:
+    """What to change in saved `Positions`.
+
+    Attributes:
+        installation: Replaces the saved one.
+        rooms: The new position by room, or None to delete the room's.
+    """
+
+    installation: str
+    rooms: Mapping[str, int | None]
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ internal class Addresses(urls: List<HttpUrl>, private val now: () -> Long) {
     private val order = urls.distinct().shuffled().toMutableList()
     private val notBefore = HashMap<HttpUrl, Long>()
     private var lostAt: Long? = null
+    private var fruitless = 0
 
     /** Failed attempts since the last connection. */
     var failures = 0
@@ -23,12 +24,14 @@ internal class Addresses(urls: List<HttpUrl>, private val now: () -> Long) {
 
     val current: HttpUrl get() = order[0]
 
-    /** A working connection has ended. */
-    fun lost(error: HubbubException, retryAfterMs: Long): Long {
+    /** A working connection has ended. Only a useful one resets the back-off. */
+    fun lost(error: HubbubException, retryAfterMs: Long, wasUseful: Boolean = true): Long {
+        fruitless = if (wasUseful) 0 else fruitless + 1
         val isRepeated = lostAt?.let { now() - it < QUICK_RETRY_INTERVAL_MS } == true
         lostAt = now()
         restart()
-        if (isRepeated) return failed(error, retryAfterMs)
+        failures = maxOf(fruitless - 2, 0)
+        if (isRepeated || fruitless > 1) return failed(error, retryAfterMs)
         hold(error, retryAfterMs)
         return advance(Random.nextLong(QUICK_RETRY_MS))
     }

@@ -32,6 +32,7 @@ internal class Authenticator(private val credentials: Credentials, private val h
     private var expiresAt = 0L
     private var user: String? = null
     private val renewal = Mutex()
+    private var wasJwtRefused = false
 
     /** Why the server refused the refresh token. Every later caller gets it too, so that none signs in again with the password. */
     private var ended: HubbubException? = null
@@ -40,6 +41,8 @@ internal class Authenticator(private val credentials: Credentials, private val h
         private set
 
     val resume = ResumeTokens(timing.now)
+
+    val hasProvider: Boolean get() = credentials is Credentials.Token
 
     private val needsRenewal: Boolean get() = access == null || timing.now() >= expiresAt
 
@@ -149,9 +152,15 @@ internal class Authenticator(private val credentials: Credentials, private val h
     private suspend fun fetch(base: HttpUrl, source: Credentials.Token): Tokens {
         val token = timing.callback("the token provider", source.provider).trim()
         try {
-            return readAccessToken(token) ?: post(base, "exchange", fields("token" to token, "device" to device)).decode<Tokens>()
+            val tokens = readAccessToken(token) ?: post(base, "exchange", fields("token" to token, "device" to device)).decode<Tokens>()
+            wasJwtRefused = false
+            return tokens
         } catch (error: HubbubException) {
             if (error.temporary || error.code == "forbidden" || error.code == "login_revoked") throw error
+            // One JWT may have just expired, and other text is usually an error page of the application's backend.
+            val isJwt = token.count { it == '.' } == 2
+            if (isJwt && wasJwtRefused) throw error
+            if (isJwt) wasJwtRefused = true
             throw HubbubException("callback_failed", "the token provider returned a token that the server refused", true, cause = error)
         }
     }

@@ -20,6 +20,9 @@ private const val READY_TIMEOUT_MS = 20_000L
 private const val READY_TIMEOUT_MAX_MS = 80_000L
 private const val RENEWAL_CHECK_MS = 10_000L
 
+/** How often in a row a refused access token from a provider is replaced before the client stops. */
+private const val TOKEN_RENEWALS_MAX = 2
+
 /** Keeps one socket open for [session]. */
 internal class Connection(
     private val addresses: Addresses,
@@ -32,6 +35,7 @@ internal class Connection(
     private var socket: Socket? = null
     private var isMoving = false
     private var urgentCalls = 0
+    private var tokenRefusals = 0
     private var readyMs = READY_TIMEOUT_MS
 
     val address: HttpUrl get() = addresses.current
@@ -53,6 +57,7 @@ internal class Connection(
             socket = null
             if (ended?.isEstablished == true) {
                 readyMs = READY_TIMEOUT_MS
+                tokenRefusals = 0
             } else if (ended?.hasOpened == true && error.code == "timeout") {
                 // The initial sync of a user in many rooms can take longer.
                 readyMs = minOf(2 * readyMs, READY_TIMEOUT_MAX_MS)
@@ -62,6 +67,9 @@ internal class Connection(
                 authenticator.resume.refused()
                 // A refused resume token is no failure: the next attempt uses an access token.
                 if (resumeToken != null && ended?.isEstablished != true) continue
+                if (authenticator.hasProvider && ++tokenRefusals > TOKEN_RENEWALS_MAX) {
+                    throw HubbubException("unauthenticated", "the server refuses the token provider's access tokens", cause = error)
+                }
             }
             if (error.code == "login_revoked") authenticator.forget()
             if (!error.temporary) throw error
@@ -124,7 +132,7 @@ internal class Connection(
         val wasServed = ended?.isEstablished == true
         if (wasServed && error.code == "draining") return move(retryAfterMs)
         session.report(Notice.Retrying(error))
-        sleep(if (wasServed) addresses.lost(error, retryAfterMs) else addresses.failed(error, retryAfterMs))
+        sleep(if (wasServed) addresses.lost(error, retryAfterMs, ended.wasUseful) else addresses.failed(error, retryAfterMs))
     }
 
     private suspend fun move(delayMs: Long) {

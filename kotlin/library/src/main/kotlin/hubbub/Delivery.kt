@@ -4,11 +4,11 @@
 
 package hubbub
 
-import kotlinx.serialization.json.JsonObject
-import java.util.TreeMap
-
 internal const val PAGE_SIZE = 200
 internal const val FETCHES_MAX = 4
+
+/** Halving [PAGE_SIZE] this often leaves one event. */
+private const val HALVINGS_MAX = 7
 
 /** Live events are queued up to this length. Fetches stop at a far shorter queue, so catching up leaves space for other rooms. */
 internal const val QUEUE_MAX = 2_000
@@ -28,66 +28,6 @@ private const val REFUSALS_MAX = 5
 /** History is the fallback, because it needs no viewer token, and that may have expired. */
 internal const val REPLAY_ATTEMPTS_MAX = 3
 
-/** What the client knows about one room's stream. */
-internal class RoomStream(val id: String) {
-    /** Every event up to here is queued or delivered. Null until the starting point is known. */
-    var cursor: Long? = null
-    var head = 0L
-
-    /** The highest `seq` that the server will not send by itself. */
-    var wanted = 0L
-
-    /** The head at which the server last confirmed the user's membership, or null for a non-member. */
-    var memberAt: Long? = null
-    var isViewer = false
-
-    /** The user's removal, while [cursor] lies between it and their return. */
-    var removedAt: Long? = null
-
-    /** Whether the viewer's subscription exists on the current connection. */
-    var isSubscribed = false
-
-    /** Whether the viewer reads the reactions that totals stand for from history. */
-    var wantsReactions = false
-
-    /** Whether the server sent `behind` after the latest snapshot. */
-    var missedTotals = false
-
-    /** A replay cannot supply the events up to here. */
-    var historyTo = 0L
-
-    /** Set by `behind`: live events stop until a page reaches the head. */
-    var isPaused = false
-
-    /** Whether a fetch is in flight or backing off. */
-    var isBusy = false
-    var failures = 0
-    var lastActive = 0L
-    var search: JoinSearch? = null
-    var readMarker: ReadMarker? = null
-    val held = TreeMap<Long, Event>()
-
-    val next: Long? get() = if (search == null) cursor?.plus(1) else null
-    val isFollowed: Boolean get() = memberAt != null || isViewer
-    val skipsReactions: Boolean get() = isViewer && memberAt == null && !wantsReactions
-    val needsReplay: Boolean get() = isSubscribed && (cursor ?: 0L) >= historyTo && (missedTotals || (skipsReactions && lags))
-    val needsFetch: Boolean get() = !isBusy && (needsReplay || needsHistory)
-    private val needsHistory: Boolean get() = (memberAt != null || isSubscribed) && (search != null || isPaused || lags)
-    private val lags: Boolean get() = wanted > (cursor ?: 0)
-}
-
-internal class ReadMarker(val room: String, val seq: Long, val ordinal: Long) {
-    fun toRequest(): JsonObject = fields("room" to room, "seq" to seq, "ordinal" to ordinal)
-}
-
-/** One `history` request: forwards from the cursor, or backwards for a [search]. A replay is a `subscribe` instead. */
-internal class Fetch(val room: RoomStream) {
-    val isReplay: Boolean = room.needsReplay
-    val search: JoinSearch? = room.search
-    val after: Long? = room.cursor.takeIf { search == null }
-    val before: Long? = search?.before
-}
-
 /**
  * Tracks every room's position, and queues events for the collector. An event that does not fit in memory is dropped here and
  * fetched later. Thread-safe, because the collector polls from its own thread.
@@ -95,6 +35,9 @@ internal class Fetch(val room: RoomStream) {
 internal class Delivery(saved: Positions?) {
     private val rooms = HashMap<String, RoomStream>()
     private val queue = ArrayDeque<RoomEvent>()
+
+    /** The seqs in [queue] by room. */
+    private val queued = HashMap<String, ArrayDeque<Long>>()
     private val due = LinkedHashSet<RoomStream>()
 
     /** The rooms that are not followed, least recently changed first. */
@@ -108,6 +51,14 @@ internal class Delivery(saved: Positions?) {
     private var heldCount = 0
     private var fetches = 0
     private var eventCount = 0L
+    private var savedRooms = saved?.rooms.orEmpty().keys
+    private val removals = ArrayList<String>()
+
+    /** The rooms whose position may have changed. Null until the application first asks. */
+    private var changed: MutableSet<String>? = null
+
+    /** Pages shrink while they are lost with the connection, because a slow network may never carry a full one in time. */
+    private var halvings = 0
 
     init {
         for ((id, seq) in saved?.rooms.orEmpty()) {
@@ -120,19 +71,42 @@ internal class Delivery(saved: Positions?) {
     @Synchronized
     fun select(changes: Boolean) {
         check(hasChanges != !changes) { "collect either messages or events, which includes the messages" }
-        if (hasChanges == null && !changes) queue.retainAll { it is RoomEvent.Posted }
+        if (hasChanges == null && !changes) {
+            val messages = queue.filter { it is RoomEvent.Posted }
+            clearQueue()
+            messages.forEach(::enqueue)
+        }
         hasChanges = changes
     }
 
     @Synchronized
-    fun poll(): RoomEvent? = queue.removeFirstOrNull()
+    fun poll(): RoomEvent? {
+        val event = queue.removeFirstOrNull() ?: return null
+        val seqs = queued.getValue(event.room)
+        seqs.removeFirst()
+        if (seqs.isEmpty()) queued.remove(event.room)
+        changed?.add(event.room)
+        return event
+    }
 
     @Synchronized
     fun positions(): Positions? {
-        val positions = memberCursors(rooms.values)
-        for (event in queue.asReversed()) if (event.room in positions) positions[event.room] = event.seq - 1
+        val positions = rooms.keys.mapNotNull { id -> positionOf(id)?.let { id to it } }.toMap()
         return installation?.let { Positions(it, positions) }
     }
+
+    @Synchronized
+    fun takePositionChanges(): PositionChanges? {
+        val current = installation ?: return null
+        val ids = changed ?: (savedRooms + rooms.keys)
+        changed = HashSet()
+        savedRooms = emptySet()
+        return PositionChanges(current, ids.associateWith(::positionOf))
+    }
+
+    /** Returns the rooms that the user has lost since the last call. */
+    @Synchronized
+    fun takeRemovals(): List<String> = removals.toList().also { removals.clear() }
 
     /** Returns the known head, or null while requests for the room must wait for its subscription to be restored. */
     @Synchronized
@@ -159,7 +133,7 @@ internal class Delivery(saved: Positions?) {
     @Synchronized
     fun resume(): Map<String, Long> {
         val recent = rooms.values.filter { it.memberAt != null }.sortedByDescending { it.lastActive }.take(RESUME_MAX)
-        return memberCursors(recent).also { resumed = it.keys }
+        return recent.mapNotNull { room -> room.position?.let { room.id to it } }.toMap().also { resumed = it.keys }
     }
 
     /**
@@ -282,7 +256,7 @@ internal class Delivery(saved: Positions?) {
             if (!room.needsFetch) continue
             room.isBusy = true
             fetches++
-            return Fetch(room)
+            return Fetch(room, PAGE_SIZE shr halvings)
         }
         return null
     }
@@ -302,6 +276,7 @@ internal class Delivery(saved: Positions?) {
             }
         }
         fetches--
+        halvings = maxOf(halvings - 1, 0)
         want(room, page.head)
         if (page.events.isEmpty() || (fetch.search == null && room.cursor == fetch.after)) return requestDelay(room.failures++)
         room.failures = 0
@@ -320,6 +295,7 @@ internal class Delivery(saved: Positions?) {
     fun failed(fetch: Fetch, error: HubbubException): Long {
         val room = fetch.room
         fetches--
+        if (error.code == "offline" && !fetch.isReplay) halvings = minOf(halvings + 1, HALVINGS_MAX)
         val waitMs = requestDelay(room.failures++, error)
         if (fetch.isReplay && room.failures >= REPLAY_ATTEMPTS_MAX) {
             room.historyTo = room.wanted
@@ -348,19 +324,26 @@ internal class Delivery(saved: Positions?) {
 
     private fun room(id: String): RoomStream = rooms.getOrPut(id) { RoomStream(id) }
 
-    private fun memberCursors(candidates: Collection<RoomStream>): MutableMap<String, Long> {
-        val cursors = LinkedHashMap<String, Long>()
-        // A client that continues during an absence has to see the removal again.
-        for (room in candidates) if (room.memberAt != null) room.next?.let { cursors[room.id] = (room.removedAt ?: it) - 1 }
-        return cursors
+    private fun positionOf(id: String): Long? = rooms[id]?.position?.let { queued[id]?.first()?.minus(1) ?: it }
+
+    private fun enqueue(event: RoomEvent) {
+        queue.addLast(event)
+        queued.getOrPut(event.room) { ArrayDeque() }.addLast(event.seq)
+    }
+
+    private fun clearQueue() {
+        changed?.addAll(queued.keys)
+        queue.clear()
+        queued.clear()
     }
 
     private fun adopt(current: String): Boolean {
         val isReset = installation != null && installation != current
         installation = current
         if (isReset) {
+            changed?.addAll(rooms.keys)
             rooms.clear()
-            queue.clear()
+            clearQueue()
             due.clear()
             left.clear()
             heldCount = 0
@@ -375,6 +358,7 @@ internal class Delivery(saved: Positions?) {
     }
 
     private fun endMembership(room: RoomStream) {
+        if (room.memberAt != null && !room.isViewer) removals.add(room.id)
         room.memberAt = null
         if (!room.isFollowed) flush(room)
         track(room)
@@ -382,6 +366,7 @@ internal class Delivery(saved: Positions?) {
 
     /** Records whether a room that has changed is left, and forgets the oldest left one. A fetch can outlive its room. */
     private fun track(room: RoomStream) {
+        changed?.add(room.id)
         left.remove(room)
         if (room.isFollowed || rooms[room.id] !== room) return
         left.add(room)
@@ -425,9 +410,10 @@ internal class Delivery(saved: Positions?) {
         if (event.seq != room.next) return
         val item = if (room.removedAt == null || room.isViewer) event.toRoomEvent() else null
         val isCounted = item is RoomEvent.Reacted && room.skipsReactions
-        if (item != null && !isCounted && (item is RoomEvent.Posted || hasChanges != false)) queue.addLast(item)
+        if (item != null && !isCounted && (item is RoomEvent.Posted || hasChanges != false)) enqueue(item)
         val isMember = event.membershipOf(user)
         if (isMember != null) room.removedAt = if (isMember) null else event.seq
         room.cursor = event.seq
+        changed?.add(room.id)
     }
 }

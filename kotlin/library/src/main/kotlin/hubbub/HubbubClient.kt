@@ -363,6 +363,12 @@ public class HubbubClient internal constructor(
      */
     public fun positions(): Positions? = session.delivery.positions()
 
+    /**
+     * Returns what has changed in [positions] since the last call, at a cost that does not grow with the rooms.
+     * The first call returns all rooms. The result is null as long as that of [positions] is.
+     */
+    public fun takePositionChanges(): PositionChanges? = session.delivery.takePositionChanges()
+
     /** Replaces the connection at once and resets the back-off. Call it when the device's network changes. */
     public fun reconnectNow() {
         scope.launch { connection.reconnectNow() }

@@ -5,13 +5,15 @@ package hubbub
 /**
  * A failed request or connection.
  *
+ * @param detail What was wrong.
+ * @param cause The underlying failure.
  * @property code The server's error code, or one of the client's: `offline`, `timeout`, `bad_response`, `callback_failed`,
  *   `user_changed`, `protocol_error` and `closed`.
  * @property temporary Whether the same operation can succeed later. The client retries such failures itself.
  * @property retryAfterMs The delay that the server asked for, in milliseconds.
  * @property reason Tells apart errors that share a code, such as `banned`, `timed_out`, `slow_mode` or `over_budget`.
  */
-public class HubbubException internal constructor(
+public class HubbubException(
     public val code: String,
     detail: String,
     public val temporary: Boolean = false,

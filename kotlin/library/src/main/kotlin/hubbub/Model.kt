@@ -5,6 +5,9 @@ package hubbub
 import kotlinx.serialization.Serializable
 import kotlinx.serialization.json.JsonObject
 
+/** The ID of the author of the backend's own messages. No user can post under it. */
+public const val SYSTEM_USER: String = "ffffffff-ffff-ffff-ffff-ffffffffffff"
+
 /**
  * A chat message.
  *
@@ -22,7 +25,10 @@ import kotlinx.serialization.json.JsonObject
  * @property imported Whether the message comes from another system's history. A bot should not answer it.
  * @property silent Whether the backend sent it without an unread count or a notification.
  * @property storedAt When the server stored the message, in Unix milliseconds. It differs from [at] only for an [imported] one.
+ * @property edited In history and pins, whether the text was edited.
+ * @property reactions In a member's history, the IDs of the users who have reacted, by emoji.
  */
+@Serializable
 public data class Message @JvmOverloads constructor(
     val room: String,
     val seq: Long,
@@ -38,6 +44,8 @@ public data class Message @JvmOverloads constructor(
     val imported: Boolean = false,
     val silent: Boolean = false,
     val storedAt: Long = at,
+    val edited: Boolean = false,
+    val reactions: Map<String, List<String>> = emptyMap(),
 )
 
 /**
@@ -52,6 +60,7 @@ public data class Message @JvmOverloads constructor(
  * @property durationMs The length of audio or video.
  * @property placeholder A PNG of a few pixels in base64, to show while the preview loads.
  */
+@Serializable
 public data class Attachment @JvmOverloads constructor(
     val id: String,
     val name: String,
@@ -134,6 +143,14 @@ public data class MemberSignal(val room: String, val user: String, val kind: Str
 @Serializable
 public data class Positions(val installation: String, val rooms: Map<String, Long>)
 
+/**
+ * What to change in saved [Positions].
+ *
+ * @property installation Replaces the saved one.
+ * @property rooms The new position by room ID, or null to delete the room's.
+ */
+public data class PositionChanges(val installation: String, val rooms: Map<String, Long?>)
+
 /** The state of the client's connection. */
 public sealed interface ConnectionState {
     /** The client is anonymous and has no subscription, so it needs no connection. */
@@ -190,10 +207,10 @@ public sealed interface Notice {
     public data class Authors(val room: String, val names: Map<String, String>) : Notice
 
     /**
-     * The server ended a subscription, or refused to restore it.
+     * The user's membership has ended, also while the client was away, or the server ended a subscription or refused to restore it.
      *
      * @property room The room's ID.
-     * @property reason `banned`, `closed` or an error code.
+     * @property reason `removed` for a membership. For a subscription it is `banned`, `closed` or an error code.
      */
     public data class Unsubscribed(val room: String, val reason: String) : Notice
 

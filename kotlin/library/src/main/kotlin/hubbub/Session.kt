@@ -163,7 +163,7 @@ internal class Session(
 
     /** Returns the delay before the room's next fetch, and the failure if there was one. */
     private suspend fun readHistory(socket: Socket, fetch: Fetch): Pair<Long, HubbubException?> {
-        val body = fields("room" to fetch.room.id, "after" to fetch.after, "before" to fetch.before, "limit" to PAGE_SIZE)
+        val body = fields("room" to fetch.room.id, "after" to fetch.after, "before" to fetch.before, "limit" to fetch.limit)
         return socket.call("history", body) { response ->
             val error = response.exceptionOrNull() as HubbubException?
             if (error != null) return@call delivery.failed(fetch, error) to error
@@ -220,6 +220,7 @@ internal class Session(
                 throw HubbubException("draining", "the node asked for a move", true, request.delayMs)
             }
         }
+        for (room in delivery.takeRemovals()) report(Notice.Unsubscribed(room, "removed"))
         pump()
     }
 

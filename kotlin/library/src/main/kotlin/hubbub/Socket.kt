@@ -22,6 +22,9 @@ import okhttp3.WebSocketListener
 private const val RESPONSE_TIMEOUT_MS = 30_000L
 private const val PONG_TIMEOUT_MS = 10_000L
 
+/** A connection that ends sooner, and has brought no event or page, does not reset the back-off. */
+private const val STABLE_MS = 10_000L
+
 /** The server's heartbeat is overdue after this many times `heartbeat_ms`. */
 private const val QUIET_INTERVALS = 1.75
 
@@ -48,6 +51,7 @@ internal class Socket(
     private var sentAt = now()
     private var receivedAt = sentAt
     private var isClosed = false
+    private var stableAt = Long.MAX_VALUE
 
     /** The `subscribe` in flight. Its real response is `snapshot`, which has no ID. */
     private var subscribeId: Int? = null
@@ -58,6 +62,8 @@ internal class Socket(
 
     var isEstablished = false
         private set
+
+    val wasUseful: Boolean get() = now() >= stableAt
 
     /** Completes when the server has accepted `hello`. */
     val signedIn = CompletableDeferred<Unit>()
@@ -99,6 +105,7 @@ internal class Socket(
     fun establish(heartbeatMs: Long) {
         if (isEstablished) return
         isEstablished = true
+        stableAt = now() + STABLE_MS
         val interval = heartbeatMs.coerceAtLeast(100)
         scope.launch {
             while (true) {
@@ -154,6 +161,7 @@ internal class Socket(
             retryAfterMs = null
             try {
                 for ((type, body) in (json.parseToJsonElement(text) as? JsonObject).orEmpty()) {
+                    if (type == "event" || type == "events" || type == "history") stableAt = Long.MIN_VALUE
                     if (type == "heartbeat") send("heartbeat", JsonObject(emptyMap()))
                     if (!respond(type, body)) onFrame(type, body)
                 }

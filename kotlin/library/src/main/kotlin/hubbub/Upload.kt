@@ -13,6 +13,9 @@ import java.io.InputStream
 
 /** The server rewrites a smaller part together with the next one. */
 internal const val CHUNK_BYTES = 1 shl 20
+
+/** Requests shrink down to this while they fail, because a proxy may limit their size. */
+private const val REQUEST_BYTES_MIN = 16 shl 10
 private const val CHUNK_TIMEOUT_MS = 120_000L
 
 /** Unlike other requests, an upload gives up: a proxy that refuses its chunks would otherwise use up a phone's data. */
@@ -21,6 +24,8 @@ private val CHUNK_TYPE = "application/offset+octet-stream".toMediaType()
 
 /** One upload of [size] bytes. It holds one chunk in memory, so [content] is read only once. */
 internal class Upload(private val rest: Rest, private val timing: Timing, private val content: InputStream, private val size: Long) {
+    private var requestBytes = CHUNK_BYTES
+
     suspend fun run(room: String, name: String, contentType: String, onProgress: (Long) -> Unit): Attachment {
         val id = retrying { create(mapOf("room" to room, "filename" to name, "filetype" to contentType)) }
         for (start in 0 until size step CHUNK_BYTES.toLong()) {
@@ -49,10 +54,13 @@ internal class Upload(private val rest: Rest, private val timing: Timing, privat
                     val found = storedOf(tus("HEAD", "/$id", null), start, stored..chunk.size)
                     if (found == chunk.size) return
                     if (found > stored) failures = 0
+                    // The node is reachable, but nothing of the request has reached it.
+                    if (found == stored && failures > 1) requestBytes = maxOf(requestBytes / 2, REQUEST_BYTES_MIN)
                     stored = found
                 }
-                val body = chunk.toRequestBody(CHUNK_TYPE, stored, chunk.size - stored)
+                val body = chunk.toRequestBody(CHUNK_TYPE, stored, minOf(chunk.size - stored, requestBytes))
                 stored = storedOf(tus("PATCH", "/$id", body, "Upload-Offset" to "${start + stored}"), start, stored + 1..chunk.size)
+                failures = 0
             } catch (error: HubbubException) {
                 if (!error.temporary || failures == RETRIES_MAX) throw error
                 delay(requestDelay(failures++, error))

@@ -20,7 +20,7 @@ private class ViewState(val installation: String, var seq: Long, var viewers: In
     val totals = LinkedHashMap<Long, Counted>()
 
     fun pin(entry: ViewerEntry) {
-        pins[entry.event.seq] = entry.event.toMessage() ?: return
+        pins[entry.event.seq] = entry.toMessage() ?: return
         if (pins.size > PINS_MAX) pins.pollFirstEntry()
     }
 

@@ -155,14 +155,15 @@ internal class Page(
 ) {
     val names: Map<String, String> get() = authors.associate { it.user to it.name }
 
-    /** Applies edits and deletions to the page's messages. */
+    /** Applies edits, reactions and deletions to the page's messages. */
     fun toHistory(): HistoryPage {
-        val posted = events + entries.map { it.event }
-        val messages = posted.mapNotNull { it.toMessage() }.associateByTo(LinkedHashMap<Long, Message>()) { it.seq }
+        val posted = events.mapNotNull { it.toMessage() } + entries.mapNotNull { it.toMessage() }
+        val messages = posted.associateByTo(LinkedHashMap<Long, Message>()) { it.seq }
         val reachesStart = from <= 1 || messages.values.any { it.ordinal == 1L }
         for (event in (events + marks).sortedBy { it.seq }.mapNotNull { it.toRoomEvent() }) {
             if (event is RoomEvent.Deleted) messages.remove(event.target)
             if (event is RoomEvent.Edited) messages.applyEdit(event)
+            if (event is RoomEvent.Reacted) messages.applyReaction(event)
         }
         return HistoryPage(room, messages.values.toList(), from.takeUnless { reachesStart }, names)
     }
@@ -170,7 +171,15 @@ internal class Page(
 
 internal fun MutableMap<Long, Message>.applyEdit(edit: RoomEvent.Edited) {
     val message = get(edit.target) ?: return
-    put(edit.target, message.copy(text = edit.text ?: message.text, custom = edit.custom ?: message.custom))
+    val edited = message.edited || edit.text != null || edit.encrypted
+    put(edit.target, message.copy(text = edit.text ?: message.text, custom = edit.custom ?: message.custom, edited = edited))
+}
+
+private fun MutableMap<Long, Message>.applyReaction(reaction: RoomEvent.Reacted) {
+    val message = get(reaction.target) ?: return
+    val others = message.reactions[reaction.emoji].orEmpty() - reaction.user
+    val users = if (reaction.on) others + reaction.user else others
+    put(reaction.target, message.copy(reactions = (message.reactions + (reaction.emoji to users)).filterValues { it.isNotEmpty() }))
 }
 
 @Serializable
@@ -190,7 +199,9 @@ internal class Subscribed(
 
 /** A message whose edits the server has applied. */
 @Serializable
-internal class ViewerEntry(val event: Event)
+internal class ViewerEntry(val event: Event, @SerialName("edited_at") val editedAt: Long? = null) {
+    fun toMessage(): Message? = event.toMessage()?.copy(edited = editedAt != null)
+}
 
 @Serializable
 internal class ViewerOptions(val custom: JsonObject? = null, val denied: List<String> = emptyList())
@@ -213,7 +224,6 @@ internal class ViewersFrame(val room: String, val count: Int)
 @Serializable
 internal class OptionsFrame(val room: String, val options: ViewerOptions)
 
-internal const val SYSTEM_USER = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 internal const val FLOATING_REACTIONS = "floating_reactions"
 
 @Serializable

@@ -54,6 +54,17 @@ class AddressesTest {
     }
 
     @Test
+    fun `only a useful connection resets the back-off`() {
+        assertTrue(addresses.lost(down, 0, wasUseful = false) < QUICK_RETRY_MS)
+        for (base in listOf(500L, 1_000L, 2_000L, 4_000L, 8_000L, 16_000L, 30_000L)) {
+            now += 60_000
+            assertTrue(addresses.lost(down, 0, wasUseful = false) in (base / 2)..(base * 3 / 2))
+        }
+        now += 60_000
+        assertTrue(addresses.lost(down, 0) < QUICK_RETRY_MS)
+    }
+
+    @Test
     fun `a refusal holds its address, and a rate limit holds all`() {
         val full = addresses.current
         assertTrue(addresses.failed(down, 60_000) <= 750)

@@ -43,6 +43,46 @@ class DeliveryTest {
     private fun drainSeqs(size: Int = PAGE_SIZE) = drain(size).map { it.seq }
 
     @Test
+    fun `applying the changes gives the positions`() {
+        for (seed in 1..50) {
+            val random = Random(seed)
+            logs.clear()
+            var saved = mapOf("lost" to 3L)
+            var installation = "one"
+            delivery = Delivery(Positions(installation, saved))
+            val rooms = List(3) { room("room $it") }
+            connect()
+            repeat(200) { step ->
+                val log = rooms.random(random)
+                when (random.nextInt(20)) {
+                    in 0..7 -> delivery.event(log.post())
+                    8 -> log.post()
+                    9 -> delivery.event(log.setRole(listOf(null, "member").random(random)))
+                    in 10..15 -> delivery.poll()
+                    16, 17 -> delivery.nextFetch()?.let { answer(it) }
+                    else -> {
+                        if (random.nextInt(3) == 0) installation = "$step"
+                        connect(installation = installation)
+                    }
+                }
+                val changes = assertNotNull(delivery.takePositionChanges())
+                saved = (saved + changes.rooms).mapNotNull { (id, seq) -> seq?.let { id to it } }.toMap()
+                assertEquals(delivery.positions(), Positions(changes.installation, saved), "seed $seed")
+            }
+        }
+    }
+
+    @Test
+    fun `a message changes only its room's position`() {
+        val rooms = List(3) { room("room $it") }
+        connect()
+        assertEquals(3, delivery.takePositionChanges()?.rooms?.size)
+        repeat(2) { delivery.event(rooms[1].post()) }
+        delivery.poll()
+        assertEquals(mapOf("room 1" to 2L), delivery.takePositionChanges()?.rooms)
+    }
+
+    @Test
     fun `delivers every message once and in order under random faults`() {
         for (seed in 1..200) {
             val random = Random(seed)

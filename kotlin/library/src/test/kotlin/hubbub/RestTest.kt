@@ -48,6 +48,18 @@ internal class RestTest : ClientFixture() {
     }
 
     @Test
+    fun `an upload passes a proxy's limit on the size of requests`() = runTest {
+        val client = connected()
+        acceptUploads { null }
+        val accept = server.onUpload
+        server.onUpload = { if ((it.body?.contentLength() ?: 0) > 100_000) response(it, 413) else accept(it) }
+        server.responses += 200 to """{"attachment":{"id":"f","name":"a","size":5,"content_type":"image/png"}}"""
+        val bytes = Random(1).nextBytes(2 * CHUNK_BYTES)
+        client.upload(ROOM, "a", bytes.inputStream(), bytes.size.toLong())
+        assertContentEquals(bytes, stored.readByteArray())
+    }
+
+    @Test
     fun `an upload fails if it makes no progress or its content ends early`() = runTest {
         val client = connected()
         acceptUploads { 5 }

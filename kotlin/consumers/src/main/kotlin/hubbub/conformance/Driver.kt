@@ -7,6 +7,7 @@ import hubbub.HubbubClient
 import hubbub.HubbubException
 import hubbub.Message
 import hubbub.Notice
+import hubbub.Positions
 import hubbub.RoomEvent
 import hubbub.SubscribeOptions
 import kotlinx.coroutines.CoroutineScope
@@ -59,7 +60,9 @@ fun main(): Unit = runBlocking {
 private class Participant(private val name: String, parent: CoroutineScope, start: JsonObject) {
     private val scope = CoroutineScope(parent.coroutineContext + Job(parent.coroutineContext.job))
     private val credentials = credentialsOf(start)
-    private val client = HubbubClient(scope, start.getValue("urls").jsonArray.map { it.jsonPrimitive.content }, credentials)
+    private val urls = start.getValue("urls").jsonArray.map { it.jsonPrimitive.content }
+    private val saved = start["positions"]?.let { Json.decodeFromJsonElement(Positions.serializer(), it) }
+    private val client = HubbubClient(scope, urls, credentials, resumeFrom = saved)
     private val hasChanges = start.optional("changes").toBoolean()
     private val received = HashMap<Pair<String, Long>, Message>()
     private val typists = HashMap<String, List<String>>()
@@ -76,7 +79,12 @@ private class Participant(private val name: String, parent: CoroutineScope, star
             "signal" -> return objectOf("sent" to client.signal(requireNotNull(room), command.text("kind"), command.text("data")))
             "history" -> {
                 val page = client.history(requireNotNull(room), command.optional("before")?.toLong(), command.text("limit").toInt())
-                return objectOf("messages" to JsonArray(page.messages.map { objectOf(*describe(it)) }), "before" to page.before)
+                val hasDetails = command.optional("details").toBoolean()
+                val messages = page.messages.map { JsonObject(objectOf(*describe(it)) + if (hasDetails) detailsOf(it) else objectOf()) }
+                return objectOf("messages" to JsonArray(messages), "before" to page.before)
+            }
+            "positions" -> {
+                return objectOf("positions" to Json.encodeToJsonElement(Positions.serializer(), checkNotNull(client.positions())))
             }
             "subscribe" -> {
                 val token = command.optional("token")?.let { suspend { it } }
@@ -133,6 +141,7 @@ private class Participant(private val name: String, parent: CoroutineScope, star
 
     private fun report(notice: Notice) {
         if (notice is Notice.Read && notice.user != user) emit("read", "room" to notice.room, "user" to notice.user, "seq" to notice.seq)
+        if (notice is Notice.Unsubscribed && notice.reason == "removed") emit("removed", "room" to notice.room)
         if (notice is Notice.Typing) {
             val before = typists.put(notice.room, notice.users).orEmpty()
             for (typist in notice.users - before) emit("typing", "room" to notice.room, "user" to typist, "on" to true)
@@ -158,6 +167,11 @@ private fun describe(message: Message): Array<Pair<String, Any?>> {
     val required = arrayOf<Pair<String, Any?>>("seq" to message.seq, "user" to message.user, "text" to message.text, "at" to message.at)
     val optional = listOf<Pair<String, Any?>>("custom" to message.custom, "imported" to message.imported, "silent" to message.silent)
     return required + optional.filter { it.second != null && it.second != false }
+}
+
+private fun detailsOf(message: Message): JsonObject {
+    val reactions = message.reactions.mapValues { (_, users) -> JsonArray(users.map(::toJson)) }
+    return objectOf("edited" to message.edited, "reactions" to JsonObject(reactions))
 }
 
 private fun JsonObject.optional(key: String): String? = get(key)?.jsonPrimitive?.contentOrNull
