@@ -49,7 +49,7 @@ class Nginx(unittest.TestCase):
         site = (ROOT / "deploy/proxy/nginx.conf").read_text()
         site = re.sub(r"server 127\.0\.0\.1:8080(.*)", lambda line: "".join(f"server {each}{line[1]}" for each in self.addresses), site)
         site = re.sub(r"(?s)server \{\n    listen 80;.*?\}\n", "", site)
-        site = re.sub(r"(listen \[::\]|ssl_).*", "", site).replace("listen 443 ssl", f"listen 127.0.0.1:{self.port}")
+        site = re.sub(r"(listen \[::\]|ssl_).*", "", site).replace("listen 443 ssl http2", f"listen 127.0.0.1:{self.port}")
         # No mark expires during a test, however slow the machine is.
         site = re.sub(r"fail_timeout=\w+", "fail_timeout=1h", site)
         temporary = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))

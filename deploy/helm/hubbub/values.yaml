@@ -83,7 +83,8 @@ ingress:
   host: ""
   # A kubernetes.io/tls Secret for the controller.
   tlsSecret: ""
-  # The HTTP fallback needs no session affinity, but a response timeout above 20 s and no buffering of /v1/stream.
+  # The controller must not limit the total duration of a response or a WebSocket, as Envoy (15 s) and GKE's Ingress (30 s) do by default,
+  # nor buffer /v1/stream. It needs no session affinity, and the SDKs fit their uploads to its limit on request bodies.
   annotations: {}
 
 persistence:

@@ -64,9 +64,9 @@ fn configuration(folder: &Path, address: SocketAddr, plain: SocketAddr, nodes: &
         ("/run/nginx.pid", format!("{folder}/pid")),
         ("/var/log/nginx/error.log", "stderr".to_owned()),
         ("listen [::]:80;", String::new()),
-        ("listen [::]:443 ssl;", String::new()),
+        ("listen [::]:443 ssl http2;", String::new()),
         ("listen 80;", format!("listen {plain};")),
-        ("listen 443 ssl;", format!("listen {address} ssl;")),
+        ("listen 443 ssl http2;", format!("listen {address} ssl;")),
         ("/etc/ssl/hubbub", folder),
     ];
     replacements.into_iter().try_fold(MAIN.to_owned(), |text, (from, to)| {

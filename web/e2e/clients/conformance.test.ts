@@ -14,6 +14,7 @@ import { MUTANTS, withMutant } from './conformance/mutants';
 import { FaultProxy, type Transport } from './conformance/proxy';
 import { OPTIONAL_SCENARIOS, SCENARIOS } from './conformance/scenarios';
 import { NodeKill } from './conformance/scenarios/node-kill';
+import { pausing } from './conformance/scenarios/recovery';
 import { Scene, type Scenario } from './conformance/scene';
 import { TranscriptMismatch } from './conformance/transcript';
 
@@ -59,6 +60,11 @@ afterAll(() => Promise.allSettled([...drivers.values()].map(async (driver) => (a
 describe('with all nodes running', () => {
   for (const [name, scenario] of Object.entries({ ...SCENARIOS, ...(hasOptional && OPTIONAL_SCENARIOS) })) {
     for (const target of targets) test.concurrent(`${target.label}: ${name}`, () => run(target, scenario));
+  }
+
+  // Only the Dart SDK can pause.
+  for (const [name, scenario] of Object.entries('dart' in starters ? pausing : {})) {
+    test.concurrent(`dart: ${name}`, () => run({ label: 'dart', language: 'dart' }, scenario));
   }
 
   for (const mutant of 'typescript' in starters ? MUTANTS : []) {

@@ -34,7 +34,7 @@ function moved(file: string, changes: [string, string][]): string {
 const KINDS = {
   nginx({ folder, plain, tls, node }: Places): { program: string; config: string; check: string[]; run: string[] } {
     const part = moved('nginx.conf', [
-      ['listen [::]:80;', ''], ['listen [::]:443 ssl;', ''], ['listen 80;', `listen 127.0.0.1:${plain};`], ['listen 443 ssl;', `listen 127.0.0.1:${tls} ssl;`],
+      ['listen [::]:80;', ''], ['listen [::]:443 ssl http2;', ''], ['listen 80;', `listen 127.0.0.1:${plain};`], ['listen 443 ssl http2;', `listen 127.0.0.1:${tls} ssl http2;`],
       ['server 127.0.0.1:8080 ', `server 127.0.0.1:${node.http} `], ['/etc/ssl/hubbub', folder],
     ]);
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${folder}/${kind};`).join(' ');

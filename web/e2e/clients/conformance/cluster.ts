@@ -28,6 +28,9 @@ export interface MessageExtras {
   custom?: object;
   imported?: true;
   silent?: true;
+  /** This and `reactions` are in history that was requested with `details`. */
+  edited?: boolean;
+  reactions?: Record<string, string[]>;
 }
 
 const NODES = 3;

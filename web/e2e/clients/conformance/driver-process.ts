@@ -10,18 +10,28 @@ export type DriverEvent =
   | { event: 'typing'; room: string; user: string; on: boolean }
   | { event: 'read'; room: string; user: string; seq: number }
   | { event: 'signal'; room: string; user: string | null; kind: string; data: string }
+  | { event: 'removed'; room: string }
   | { event: 'refused'; code: string }
   | { event: 'closed'; code: string };
 
 interface Commands {
-  start: [{ urls: string[]; changes?: boolean } & Partial<Record<'name' | 'password' | 'token_url', string>>, { user?: string }];
+  start: [
+    { urls: string[]; changes?: boolean; positions?: object } & Partial<Record<'name' | 'password' | 'token_url', string>>,
+    { user?: string },
+  ];
   send: [{ room: string; text: string; custom?: object }, { seq: number }];
   signal: [{ room: string; kind: string; data: string }, { sent: boolean }];
-  history: [{ room: string; limit: number; before?: number }, { messages: (Message & MessageExtras)[]; before: number | null }];
+  history: [
+    { room: string; limit: number; before?: number; details?: boolean },
+    { messages: (Message & MessageExtras)[]; before: number | null },
+  ];
   typing: [{ room: string; on: boolean }, object];
   read: [{ room: string; seq: number }, object];
   subscribe: [{ room?: string; name?: string; token?: string; token_url?: string }, { room: string }];
   unsubscribe: [{ room: string }, object];
+  positions: [object, { positions: object }];
+  pause: [object, object];
+  resume: [object, object];
   stop: [object, object];
 }
 

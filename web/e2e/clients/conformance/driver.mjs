@@ -11,6 +11,10 @@ const CHANGES = ['edit', 'edit_custom', 'delete', 'react'];
 
 const write = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 const fieldsOf = ({ seq, user, text, at, custom, imported, silent }) => ({ seq, user, text, at, custom, imported, silent });
+const detailsOf = ({ edited = false, reactions = [] }) => ({
+  edited,
+  reactions: Object.fromEntries(reactions.map(({ emoji, users }) => [emoji, users])),
+});
 
 async function fetchToken(url) {
   const response = await fetch(url);
@@ -32,16 +36,17 @@ class Session {
     this.#name = name;
   }
 
-  async start({ urls, name, password, token_url, changes = false }) {
+  async start({ urls, name, password, token_url, changes = false, positions }) {
     this.#urls = urls;
     this.#hasChanges = changes;
     if (!name && !token_url) return {};
-    const client = (this.#client = new Client({ base: urls, getToken: token_url && (() => fetchToken(token_url)) }));
+    const client = (this.#client = new Client({ base: urls, positions, getToken: token_url && (() => fetchToken(token_url)) }));
     const typists = new Map();
     client.on('message', (message) => this.#onMessage(message));
     client.on('signal', (signal) => this.#emit('signal', signal));
     watchSignal(client, 'app.test', (signal) => this.#emit('signal', { ...signal, user: null }));
     client.on('error', ({ code }) => this.#emit('refused', { code }));
+    client.rooms.on('removed', (room) => this.#emit('removed', { room }));
     if (changes) client.rooms.on('event', (event) => this.#onChange(event));
     client.on('said', ({ typing, read }) => {
       for (const { user, seq } of read?.marks ?? []) {
@@ -54,7 +59,12 @@ class Session {
     });
     client.connection.on('stopped', (why) => this.#emit('closed', { code: why === 'revoked' ? 'login_revoked' : why }));
     if (name) await client.auth.logIn(name, password);
-    const ready = new Promise((resolve) => client.on('ready', resolve));
+    const ready = new Promise((resolve, reject) => {
+      let lastError;
+      client.on('ready', resolve);
+      client.on('error', (error) => (lastError = error));
+      client.connection.on('stopped', (why) => reject(lastError ?? new RequestError(why, why)));
+    });
     client.start();
     return { user: (await ready).user };
   }
@@ -66,9 +76,13 @@ class Session {
     return { seq };
   }
 
-  async history({ room, limit, before }) {
+  async history({ room, limit, before, details }) {
     const page = await this.#client.history(room, { limit, before });
-    return { messages: page.messages.map(fieldsOf), before: page.before };
+    return { messages: page.messages.map((each) => ({ ...fieldsOf(each), ...(details && detailsOf(each)) })), before: page.before };
+  }
+
+  positions() {
+    return { positions: this.#client.positions };
   }
 
   signal({ room, kind, data }) {

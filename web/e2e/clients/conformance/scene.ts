@@ -17,6 +17,8 @@ export interface ConnectOptions {
   node?: number;
   /** Whether the driver also reports edits, deletions and reactions. */
   changes?: boolean;
+  /** What an earlier client replied to `positions`. */
+  positions?: object;
 }
 
 const STEP_TIMEOUT_MS = 60_000;
@@ -74,7 +76,7 @@ export class Scene {
   async connect(
     user: User | null,
     rooms: string[] = [],
-    { credentials, node = turn++, changes }: ConnectOptions = {},
+    { credentials, node = turn++, changes, positions }: ConnectOptions = {},
   ): Promise<DriverClient> {
     const heads = await Promise.all(rooms.map((room) => this.cluster.head(room)));
     const urls = this.proxy.urls.map((_, index, all) => all[(node + index) % all.length]!);
@@ -83,7 +85,11 @@ export class Scene {
       const client = this.driver.client();
       this.clients.push(client);
       try {
-        assert.equal((await client.call('start', { urls, changes, ...credentials })).user, user?.id, 'the user in the reply to start');
+        assert.equal(
+          (await client.call('start', { urls, changes, positions, ...credentials })).user,
+          user?.id,
+          'the user in the reply to start',
+        );
         for (const [index, room] of rooms.entries()) this.follow(client, room, heads[index]!);
         return client;
       } catch (error) {
@@ -92,6 +98,18 @@ export class Scene {
         await this.clients.pop()!.call('stop', {});
       }
     }
+  }
+
+  /** Starts a client that must fail to sign in, and returns the error's code. */
+  async failToConnect(credentials: ConnectOptions['credentials']): Promise<string> {
+    const client = this.driver.client();
+    const outcome = await client.call('start', { urls: this.proxy.urls, ...credentials }).catch((error: unknown) => error);
+    await client.call('stop', {});
+    assert.ok(
+      outcome instanceof CommandError,
+      `start did not fail with an error code: ${outcome instanceof Error ? outcome.message : 'ok'}`,
+    );
+    return outcome.code;
   }
 
   /** Declares that the client must deliver the room's messages above `after`. A message of any undeclared room fails the scenario. */

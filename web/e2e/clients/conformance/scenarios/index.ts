@@ -7,6 +7,7 @@ import { customEvents } from './custom-events';
 import { delivery } from './delivery';
 import { heartbeats } from './heartbeats';
 import { moves } from './moves';
+import { recovery } from './recovery';
 import { renewal } from './renewal';
 import { rooms } from './rooms';
 import { sends } from './sends';
@@ -18,6 +19,7 @@ export const SCENARIOS: Record<string, Scenario> = { ...tokens, ...delivery, ...
 
 /** A driver from outside this repository may predate these, so it runs them only on request. */
 export const OPTIONAL_SCENARIOS: Record<string, Scenario> = {
+  ...recovery,
   ...renewal,
   ...resumeTokens,
   ...changes,
