@@ -1149,6 +1149,11 @@ export interface DeviceToken {
 
 export interface Devices {
   devices: Device[];
+  /**
+   * Devices whose sign-in has expired or was ended for them, as by a password change. They may still hold encryption keys or an
+   * open connection, so they can be signed out like the others.
+   */
+  inactive?: Device[];
 }
 
 /** Which users a search can find: all, or those who share a workspace with the caller. */
@@ -1457,7 +1462,7 @@ export type EventBody =
       /** Member count after this event. */
       members: number;
       /** If `user` was a member and remains one, the seq of the event that set their former role. Written from feature level 5. */
-      previous?: number | null;
+      previous?: number;
     } }
   /** The room's settings were replaced. */
   | { settings: RoomSettings }
@@ -1635,12 +1640,12 @@ export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announceme
 
 /** `POST /v1/rooms/{room}/forwards`. */
 export interface ForwardMessage {
-  /** If the message is a forward with a comment: forward what it shows, instead of the comment. */
-  original?: boolean;
   /** The room of the original. */
   room: RoomId;
   /** The seq of the original. */
   seq: number;
+  /** If the message is a forward with a comment: forward what it shows, instead of the comment. */
+  original?: boolean;
   /** A comment. */
   text?: string;
 }
@@ -2615,6 +2620,8 @@ export interface ReadResponses {
 export interface ReadThread {
   /** The last reply that was read. */
   seq: number;
+  /** Makes the replies after `seq` unread again, and follows the thread. Otherwise the marker only rises. */
+  unread?: boolean;
 }
 
 /** The response to `hello`. Missed events of resumed rooms follow as `event`s or a `gap`, before any new event. */
@@ -3828,8 +3835,6 @@ export interface UnreadCount {
   uncounted: number[];
   /** Present if `uncounted` does not reach back to the read marker, or the room is marked as unread. */
   older?: OlderUnread;
-  /** The node has not read all of a long history yet, so `unread` may be too low. A repeated request gets further. */
-  partial?: boolean;
 }
 
 /** The rooms with messages above the read marker, the most recently active first. */
