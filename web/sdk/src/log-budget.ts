@@ -32,8 +32,10 @@ export function logBudget(sizeOf: (room: RoomId) => number, evict: (room: RoomId
   }
 
   function enforce(): void {
+    if (total <= maxEvents) return;
+    // Finding a map's first key skips all entries deleted before it, so each pass frees a sixteenth more than it must.
     for (const room of sizes.keys()) {
-      if (total <= maxEvents) return;
+      if (total <= maxEvents - Math.floor(maxEvents / 16)) return;
       evict(room);
       // The application may have deleted the room from `Rooms.all`.
       update(room);
