@@ -11,7 +11,7 @@ use super::Target;
 pub const LOCATION: Target = Target { name: "location", format: InputFormat::Bytes, seeds, feed };
 
 fn seeds() -> Vec<Vec<u8>> {
-    samples::photos().into_iter().chain(samples::videos()).map(|(_, file)| file).collect()
+    samples::photos().into_iter().chain(samples::videos()).chain(samples::recordings()).map(|(_, file)| file).collect()
 }
 
 fn feed(bytes: &[u8]) {
