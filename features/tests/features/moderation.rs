@@ -234,7 +234,7 @@ fn a_flag_that_its_node_never_filed_is_reported_by_a_job() {
     let (host, runtime) = (&cluster.nodes[0].host, &cluster.nodes[0].runtime);
     let rule = serde_json::json!({ "name": "Fruit", "kind": "words", "action": "flag", "values": ["durian"] });
     let rules = vec![serde_json::from_value(rule).unwrap()];
-    runtime.block_on(async { Moderation::start(host).settings.save_rules(SERVER, rules).await.unwrap() });
+    cluster.nodes[0].ring.set_feature_level(schema::level::Capability::SafeDefaults.level());
     // Nothing drives this runtime, so the flags in memory are as good as lost.
     let stalled = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let moderation = {
@@ -242,6 +242,7 @@ fn a_flag_that_its_node_never_filed_is_reported_by_a_job() {
         Moderation::start(host)
     };
     let (room, seq) = runtime.block_on(async {
+        moderation.settings.save_rules(SERVER, rules).await.unwrap();
         let ann = user(host).await;
         let room = create(host, ann, RoomKind::Group, &[]).await.unwrap();
         (room, submit(host, ann, room, RoomCommand::Post { text: "durian".into(), reply: None, origin: None }).await.unwrap())
