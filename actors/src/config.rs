@@ -31,10 +31,10 @@ pub struct Config {
     pub cache: Option<Arc<Cache>>,
     /// Between runs, the projector sleeps for the first duration and then waits up to the second for a wake-up. It skips both under a large
     /// backlog, and repeats the wait for up to 5 s under traffic. Longer delays write more rows per store call.
-    pub project_every: (Duration, Duration),
+    pub projection_interval: (Duration, Duration),
     /// How long each projection run may pace its writes while nothing waits for it, so that appends do not queue behind a burst. Zero
     /// disables pacing, which suits a store where a call costs the same regardless of its size.
-    pub project_calmly: Duration,
+    pub projection_pacing: Duration,
     pub room_idle: Duration,
     pub session_idle: Duration,
     /// Delay between a user's last socket closing and the user appearing offline.
@@ -67,8 +67,8 @@ impl Default for Config {
             pages_bytes_max: PAGES_BYTES_MAX,
             unread_scan_events: 200_000,
             cache: None,
-            project_every: (Duration::from_millis(50), Duration::from_secs(1)),
-            project_calmly: Duration::from_secs(1),
+            projection_interval: (Duration::from_millis(50), Duration::from_secs(1)),
+            projection_pacing: Duration::from_secs(1),
             room_idle: Duration::from_secs(60),
             session_idle: Duration::from_secs(10),
             offline_after: Duration::from_secs(20),

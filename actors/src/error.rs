@@ -8,35 +8,35 @@ use schema::server::Refusal;
 pub enum Error {
     #[error(transparent)]
     Store(#[from] store::Error),
-    #[error("failed to take over slot {slot}: {why}")]
-    Slot { slot: u16, why: String },
+    #[error("failed to take over slot {slot}: {reason}")]
+    Slot { slot: u16, reason: String },
 }
 
 /// Why a request was rejected: an error code and one sentence that names the offending field, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Refused {
     pub code: ErrorCode,
-    pub why: &'static str,
+    pub reason: &'static str,
 }
 
 impl Refused {
-    pub fn bad(why: &'static str) -> Self {
-        Self { code: ErrorCode::BadRequest, why }
+    pub fn bad(reason: &'static str) -> Self {
+        Self { code: ErrorCode::BadRequest, reason }
     }
     pub fn refusal(self, id: u32) -> Refusal {
-        Refusal { message: self.why.to_owned(), ..Refusal::new(id, self.code) }
+        Refusal { message: self.reason.to_owned(), ..Refusal::new(id, self.code) }
     }
 }
 
 impl From<ErrorCode> for Refused {
     fn from(code: ErrorCode) -> Self {
-        Self { code, why: code.sentence() }
+        Self { code, reason: code.sentence() }
     }
 }
 
 impl From<Reason> for Refused {
     fn from(reason: Reason) -> Self {
-        Self { code: reason.code(), why: reason.message() }
+        Self { code: reason.code(), reason: reason.message() }
     }
 }
 

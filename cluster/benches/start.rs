@@ -10,10 +10,10 @@ use cluster::member::Config;
 struct NoopHandler;
 
 impl LinkHandler for NoopHandler {
-    fn arrived(&self, _from: SenderInfo) {}
-    fn said(&self, _message: ReceivedMessage) {}
-    fn asked(&self, _request: ReceivedRequest) {}
-    fn gone(&self, _from: SenderInfo) {}
+    fn on_connected(&self, _from: SenderInfo) {}
+    fn on_message(&self, _message: ReceivedMessage) {}
+    fn on_request(&self, _request: ReceivedRequest) {}
+    fn on_disconnected(&self, _from: SenderInfo) {}
 }
 
 fn main() {
@@ -28,10 +28,10 @@ fn main() {
             zone: String::new(),
             weight: 100,
             slots: 256,
-            above: 0,
+            highest_grant: 0,
             join: None,
             seeds: Vec::new(),
-            certificates_last: cluster::member::NODE_CERTIFICATE_LIFETIME,
+            certificate_lifetime: cluster::member::NODE_CERTIFICATE_LIFETIME,
         };
         runtime.block_on(async {
             let started = Instant::now();

@@ -52,21 +52,21 @@ impl Recorder for GaugeRecorder {
 struct HoldingHandler(Mutex<Vec<ReceivedMessage>>);
 
 impl LinkHandler for HoldingHandler {
-    fn arrived(&self, _: SenderInfo) {}
-    fn said(&self, message: ReceivedMessage) {
+    fn on_connected(&self, _: SenderInfo) {}
+    fn on_message(&self, message: ReceivedMessage) {
         self.0.lock().push(message);
     }
-    fn asked(&self, _: ReceivedRequest) {}
-    fn gone(&self, _: SenderInfo) {}
+    fn on_request(&self, _: ReceivedRequest) {}
+    fn on_disconnected(&self, _: SenderInfo) {}
 }
 
 /// Connects to a node that accepts one window of data and then stalls.
-async fn stalled_link(net: &SimNet, them: NodeId, limits: Limits) -> (Listener, Peer) {
-    let address = format!("node {}", them.0);
-    let listener = Listener::listen(Arc::new(net.join(them, &address)), them, limits, Arc::new(HoldingHandler::default()));
-    let us = NodeId(1);
-    let peer = Peer::dial(Arc::new(net.join(us, "us")), DialTarget { us, them, address, lane: Lane::Chat }, limits);
-    peer.status().wait_for(|status| *status != Status::Away).await.unwrap();
+async fn stalled_link(net: &SimNet, remote_node: NodeId, limits: Limits) -> (Listener, Peer) {
+    let address = format!("node {}", remote_node.0);
+    let listener = Listener::listen(Arc::new(net.join(remote_node, &address)), remote_node, limits, Arc::new(HoldingHandler::default()));
+    let local_node = NodeId(1);
+    let peer = Peer::dial(Arc::new(net.join(local_node, "us")), DialTarget { local_node, remote_node, address, lane: Lane::Chat }, limits);
+    peer.status().wait_for(|status| *status != Status::Unreachable).await.unwrap();
     (listener, peer)
 }
 
@@ -74,9 +74,9 @@ async fn stalled_link(net: &SimNet, them: NodeId, limits: Limits) -> (Listener, 
 async fn gauge_sums_all_links_and_drops_closed_ones() {
     let (sender, mut gauge) = watch::channel(0.0);
     metrics::set_global_recorder(GaugeRecorder(Arc::new(WatchedGauge(sender)))).unwrap();
-    let mut expect_gauge = async |expected: usize, why: &str| {
+    let mut expect_gauge = async |expected: usize, reason: &str| {
         let reached = tokio::time::timeout(TIMEOUT, gauge.wait_for(|value| *value == expected as f64)).await.map(drop);
-        assert!(reached.is_ok(), "{why}: the gauge shows {} bytes, expected {expected}", *gauge.borrow());
+        assert!(reached.is_ok(), "{reason}: the gauge shows {} bytes, expected {expected}", *gauge.borrow());
     };
     let limits = Limits { window_bytes: WINDOW, silence_ms: 600_000, ..Limits::default() };
     let net = SimNet::default();

@@ -33,12 +33,12 @@ impl Consumer for Timer {
 }
 
 /// Returns the acknowledgement latency in milliseconds.
-async fn submit(node: Node, room: RoomId, act: RoomCommand) -> u64 {
+async fn submit(node: Node, room: RoomId, command: RoomCommand) -> u64 {
     let (reply, response) = oneshot::channel();
-    let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
-    node.submit([actors::Submission { user: UserId::default(), header: order, act, destination: actors::Destination::Caller(reply) }]);
-    let landed = response.await.expect("the room responds").expect("the room accepts the command");
-    now_ms().saturating_sub(landed.at)
+    let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
+    node.submit([actors::Submission { user: UserId::default(), header, command, destination: actors::Destination::Caller(reply) }]);
+    let committed = response.await.expect("the room responds").expect("the room accepts the command");
+    now_ms().saturating_sub(committed.at)
 }
 
 #[tokio::main]

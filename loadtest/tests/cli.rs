@@ -8,7 +8,7 @@ use std::process::{Command, Output, Stdio};
 
 use flate2::read::GzDecoder;
 use loadtest::measure::{ActionKind, Latencies, Tally};
-use loadtest::report::{FORMAT, Figure, RunReport, Slice, Sliced, Verdict};
+use loadtest::report::{FORMAT, HeadlineMetric, RunReport, Slice, Sliced, Verdict};
 use serde_json::Value;
 
 fn bench(arguments: &[&str]) -> Output {
@@ -44,7 +44,7 @@ fn write_report(path: &Path, post_us: u64) {
         verdict: Verdict::Green,
         actions: tally.actions(10.0),
         slices,
-        figures: vec![Figure { name: "x".into(), value: 1.0, unit: "s".into(), less_is_better: true, detail: String::new() }],
+        metrics: vec![HeadlineMetric { name: "x".into(), value: 1.0, unit: "s".into(), less_is_better: true, detail: String::new() }],
         ..RunReport::default()
     };
     std::fs::write(path, serde_json::to_vec(&report).unwrap()).unwrap();
@@ -69,17 +69,17 @@ fn help_lists_the_benchmarks_apart_from_the_commands_for_operators() {
 fn compare_fails_without_a_result() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("run.json");
-    let compare = |figures: Vec<Figure>, verdict: Verdict| {
-        std::fs::write(&file, serde_json::to_vec(&RunReport { format: FORMAT, verdict, figures, ..RunReport::default() }).unwrap())
+    let compare = |metrics: Vec<HeadlineMetric>, verdict: Verdict| {
+        std::fs::write(&file, serde_json::to_vec(&RunReport { format: FORMAT, verdict, metrics, ..RunReport::default() }).unwrap())
             .unwrap();
         let (code, stderr) = code_and_stderr(&["compare", path_str(&file), path_str(&file), "--max-regression", "10"]);
         assert_eq!(code, Some(1));
         stderr
     };
     assert!(compare(Vec::new(), Verdict::Green).contains("no result in common"));
-    assert!(compare(vec![Figure::default()], Verdict::Green).contains("no conclusive result"));
-    assert!(compare(vec![Figure::default()], Verdict::Red).contains("a run that failed"));
-    let stopped = RunReport { stopped_s: Some(1.0), figures: vec![Figure::default()], format: FORMAT, ..RunReport::default() };
+    assert!(compare(vec![HeadlineMetric::default()], Verdict::Green).contains("no conclusive result"));
+    assert!(compare(vec![HeadlineMetric::default()], Verdict::Red).contains("a run that failed"));
+    let stopped = RunReport { stopped_s: Some(1.0), metrics: vec![HeadlineMetric::default()], format: FORMAT, ..RunReport::default() };
     std::fs::write(&file, serde_json::to_vec(&RunReport { verdict: Verdict::Green, ..stopped }).unwrap()).unwrap();
     let (code, stderr) = code_and_stderr(&["compare", path_str(&file), path_str(&file), "--max-regression", "10"]);
     assert!(code == Some(1) && stderr.contains("a run that was interrupted"), "{stderr}");
@@ -161,9 +161,13 @@ fn report_draws_a_chart_only_from_estimated_limits() {
     let (code, stderr) = draw();
     assert!(code == Some(1) && stderr.contains("run.json: a chart needs") && !chart.exists(), "{stderr}");
 
-    let estimate =
-        |nodes| Figure { name: format!("estimated limit, {nodes} nodes"), value: 9.0, unit: "users".into(), ..Figure::default() };
-    let report = RunReport { format: FORMAT, figures: vec![estimate(2), estimate(4)], ..RunReport::default() };
+    let estimate = |nodes| HeadlineMetric {
+        name: format!("estimated limit, {nodes} nodes"),
+        value: 9.0,
+        unit: "users".into(),
+        ..HeadlineMetric::default()
+    };
+    let report = RunReport { format: FORMAT, metrics: vec![estimate(2), estimate(4)], ..RunReport::default() };
     std::fs::write(&file, serde_json::to_vec(&report).unwrap()).unwrap();
     assert_eq!(draw(), (Some(0), String::new()));
     assert!(std::fs::read_to_string(&chart).unwrap().starts_with("<svg xmlns="));

@@ -23,17 +23,19 @@ pub struct ReplaceDraft {
 #[serde(transparent)]
 pub struct Precondition(pub Vec<u32>);
 
-/// `PeerMessage::Said` with one more field.
+/// `PeerMessage::ClientEvent` with one more field.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Outgoing<'a> {
-    Said { user: UserId, connection: ConnectionId, event: &'a ClientEvent, replaces: &'a Precondition },
+    #[serde(rename = "said")]
+    Draft { user: UserId, connection: ConnectionId, event: &'a ClientEvent, replaces: &'a Precondition },
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Incoming {
-    Said { replaces: Precondition },
+    #[serde(rename = "said")]
+    Draft { replaces: Precondition },
 }
 
 impl Precondition {
@@ -44,12 +46,12 @@ impl Precondition {
 
     /// The peer message that forwards `event` to the user's session with this precondition.
     pub fn encode_for_peer(&self, user: UserId, connection: ConnectionId, event: &ClientEvent) -> Bytes {
-        to_msgpack(&Outgoing::Said { user, connection, event, replaces: self })
+        to_msgpack(&Outgoing::Draft { user, connection, event, replaces: self })
     }
 
-    /// The precondition of an encoded `PeerMessage::Said`, if it has one.
+    /// The precondition of an encoded `PeerMessage::ClientEvent`, if it has one.
     pub fn from_peer(bytes: &[u8]) -> Option<Self> {
-        let Incoming::Said { replaces } = from_msgpack(bytes).ok()?;
+        let Incoming::Draft { replaces } = from_msgpack(bytes).ok()?;
         Some(replaces)
     }
 }
@@ -80,11 +82,11 @@ mod tests {
     #[test]
     fn precondition_crosses_the_link_in_a_message_that_released_nodes_decode() {
         let user = UserId::default();
-        let connection = ConnectionId { lot: 1, index: 2, generation: 3 };
+        let connection = ConnectionId { worker: 1, index: 2, generation: 3 };
         let event = ClientEvent::Draft(Draft { id: 4, room: RoomId::default(), text: "new".into() });
         let precondition = Precondition(vec![hash("old")]);
         let bytes = precondition.encode_for_peer(user, connection, &event);
-        let released = PeerMessage::Said { user, connection, event, beyond: false };
+        let released = PeerMessage::ClientEvent { user, connection, event, beyond: false };
         assert_eq!(PeerMessage::from_msgpack(&bytes).unwrap(), released);
         assert_eq!(Precondition::from_peer(&bytes), Some(precondition));
         assert_eq!(Precondition::from_peer(&to_msgpack(&released)), None);

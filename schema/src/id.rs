@@ -220,10 +220,11 @@ pub fn is_canary_id(id: Uuid) -> bool {
 #[serde(transparent)]
 pub struct SlotId(pub u16);
 
-/// Identifies a connection on its node: the I/O worker (`lot`), the index in that worker's slab, and how often that index has been reused.
+/// Identifies a connection on its node: the I/O worker (`worker`), the index in that worker's slab, and how often that index has been reused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize)]
 pub struct ConnectionId {
-    pub lot: u16,
+    #[serde(rename = "lot")]
+    pub worker: u16,
     pub generation: u16,
     pub index: u32,
 }
@@ -231,7 +232,7 @@ pub struct ConnectionId {
 /// Formats as worker, index and generation, such as `3.17.40112`.
 impl fmt::Display for ConnectionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}.{}", self.lot, self.index, self.generation)
+        write!(f, "{}.{}.{}", self.worker, self.index, self.generation)
     }
 }
 

@@ -13,7 +13,7 @@ pub const FLOATING_REACTIONS: &str = "floating_reactions";
 pub const APP_SIGNAL_PREFIX: &str = "app.";
 
 /// As the `except` of a signal for an I/O worker, it excludes every viewer. No connection has this ID.
-pub const ALL_VIEWERS: ConnectionId = ConnectionId { lot: u16::MAX, generation: u16::MAX, index: u32::MAX };
+pub const ALL_VIEWERS: ConnectionId = ConnectionId { worker: u16::MAX, generation: u16::MAX, index: u32::MAX };
 
 /// Whether viewers get the signal, provided that the room's access was saved by a release that sends them any.
 pub fn is_for_viewers(signal: &Signal) -> bool {

@@ -71,8 +71,8 @@ pub fn actors(config: &Config, installation: InstallationId, slots: u16) -> acto
     actors::Config {
         nodes: config.edge.nodes.clone(),
         trace: config.trace.settings(),
-        project_every: data::projection_intervals(config),
-        project_calmly: data::projection_pacing(config),
+        projection_interval: data::projection_intervals(config),
+        projection_pacing: data::projection_pacing(config),
         ..config.rooms.settings(installation, slots, config.limits.heartbeat_ms)
     }
 }

@@ -306,8 +306,8 @@ fn shared<S: Journal + Records>(
 pub(super) async fn open_remote(settings: &config::Store) -> anyhow::Result<Remote> {
     let secret = Secret::read(&settings.secret_file)?;
     let authority = Some(settings.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty());
-    let within = Duration::from_millis(settings.call_ms.into());
-    Ok(Remote::open(RemoteConfig { authority, within, ..RemoteConfig::new(settings.address.clone(), secret) }).await?)
+    let timeout = Duration::from_millis(settings.call_ms.into());
+    Ok(Remote::open(RemoteConfig { authority, timeout, ..RemoteConfig::new(settings.address.clone(), secret) }).await?)
 }
 
 /// Opens the records without initialising them, so the store may be empty.
@@ -322,7 +322,7 @@ pub async fn open_records(config: &Config) -> anyhow::Result<Arc<dyn Records>> {
 /// A database gets rare, large projection batches, because each statement has a fixed cost.
 pub fn projection_intervals(config: &Config) -> (Duration, Duration) {
     match config.store.backend {
-        Backend::Embedded | Backend::Remote => actors::Config::default().project_every,
+        Backend::Embedded | Backend::Remote => actors::Config::default().projection_interval,
         Backend::Cql => (Duration::from_secs(2), Duration::from_secs(10)),
     }
 }
@@ -330,7 +330,7 @@ pub fn projection_intervals(config: &Config) -> (Duration, Duration) {
 /// A database needs no pacing, because it writes many rows as quickly as a few.
 pub fn projection_pacing(config: &Config) -> Duration {
     match config.store.backend {
-        Backend::Embedded | Backend::Remote => actors::Config::default().project_calmly,
+        Backend::Embedded | Backend::Remote => actors::Config::default().projection_pacing,
         Backend::Cql => Duration::ZERO,
     }
 }

@@ -141,9 +141,9 @@ impl Dispatcher {
         for event in events.drain(..) {
             let unordered = match event {
                 WorkerEvent::Event { connection, user, format, event } => match event.into_room_request() {
-                    Ok((header, act)) => {
+                    Ok((header, command)) => {
                         let destination = Destination::Connection { connection, id: header.id };
-                        submissions.push(Submission { user, header, act, destination });
+                        submissions.push(Submission { user, header, command, destination });
                         continue;
                     }
                     Err(event) => WorkerEvent::Event { connection, user, format, event },
@@ -181,7 +181,7 @@ impl Dispatcher {
                 }
                 other => self.node.handle_client_event(user, connection, other),
             },
-            WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),
+            WorkerEvent::Unsubscribed { room, worker, count } => self.node.unsubscribe(room, worker, count),
             WorkerEvent::Renew { connection, user, request } => self.handle_renew(connection, user, request),
             WorkerEvent::Closed { connection, user: Some(user) } => self.node.detach(user, connection),
             WorkerEvent::Closed { connection, user: None } => self.hellos.remove(connection),
@@ -333,7 +333,7 @@ impl Dispatcher {
     }
 
     fn queue_for(&self, connection: ConnectionId) -> &WorkerQueue {
-        &self.queues[usize::from(connection.lot)]
+        &self.queues[usize::from(connection.worker)]
     }
     fn send(&self, connection: ConnectionId, event: ServerEvent) {
         self.queue_for(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });

@@ -86,7 +86,7 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     let Opened { records, slots, .. } = opened;
     let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;
     let observer = Observer::new(node.clone(), None);
-    Ok(AdminHandler { auth, records, node, group: None, observer, watch: None, transfers: None, slots })
+    Ok(AdminHandler { auth, records, node, cluster: None, observer, watch: None, transfers: None, slots })
 }
 
 /// Starts only the actors on offline data, which is enough to flush its journal.

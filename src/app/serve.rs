@@ -69,8 +69,8 @@ pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow
 }
 
 /// The time over which connections are drained. It leaves time to answer the last one's requests.
-fn drain_spread_ms(connections: u64, within_ms: u32) -> u32 {
-    (connections * DRAIN_SPACING_MS).min(u64::from(within_ms) * 9 / 10) as u32
+fn drain_spread_ms(connections: u64, timeout_ms: u32) -> u32 {
+    (connections * DRAIN_SPACING_MS).min(u64::from(timeout_ms) * 9 / 10) as u32
 }
 
 /// Prints only on a terminal. Log collectors expect JSON lines, and the log already contains the URL.
@@ -135,21 +135,21 @@ impl Running {
 
     /// `staggered` means that other nodes own the rooms, so clients lose nothing while they wait to be disconnected.
     async fn drain_connections(&self, staggered: bool) {
-        let within_ms = self.drain_ms;
+        let timeout_ms = self.drain_ms;
         let connections = self.workers.connections() as u64;
-        let spread_ms = drain_spread_ms(connections, within_ms);
+        let spread_ms = drain_spread_ms(connections, timeout_ms);
         if staggered && connections > u64::from(spread_ms).max(1_000) {
             tracing::warn!(connections, "over 1,000 clients a second must reconnect; raise node.drain_ms and the stop timeout");
         }
-        let mut drain = Drain { within_ms, spread_ms, in_turn: staggered };
+        let mut drain = Drain { timeout_ms, spread_ms, is_staggered: staggered };
         self.node.drain_connections(drain);
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
-        let deadline = tokio::time::Instant::now() + Duration::from_millis(u64::from(within_ms) + DRAIN_GRACE_MS);
+        let deadline = tokio::time::Instant::now() + Duration::from_millis(u64::from(timeout_ms) + DRAIN_GRACE_MS);
         while self.workers.connections() > 0 && tokio::time::Instant::now() < deadline {
             ticks.tick().await;
-            if drain.in_turn && !placement::is_drained(&self.member) {
+            if drain.is_staggered && !placement::is_drained(&self.member) {
                 // No node is left to own the rooms, as when all nodes are stopped one after another.
-                drain.in_turn = false;
+                drain.is_staggered = false;
                 self.node.drain_connections(drain);
             }
         }

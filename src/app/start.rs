@@ -169,15 +169,15 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     cluster::add_health_checks(&member, health);
     member.membership().quiet_links().set_recovery(recovery.clone());
     fitness::connect(member.membership(), health, recovery);
-    let handle = ClusterHandle { member, alone: standalone, news: Arc::default() };
-    features::task::spawn(cluster::record_history(handle.member.clone(), handle.news.clone()));
+    let handle = ClusterHandle { member, standalone_reason: standalone, history: Arc::default() };
+    features::task::spawn(cluster::record_history(handle.member.clone(), handle.history.clone()));
     Ok(handle)
 }
 
 impl Startup<'_> {
     /// Returns once this node serves its slots.
     async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>, additions: &Additions) -> anyhow::Result<Actors> {
-        let Self { config, store, cluster: ClusterHandle { member, alone, .. }, .. } = self;
+        let Self { config, store, cluster: ClusterHandle { member, standalone_reason, .. }, .. } = self;
         let cache_secret = config.redis.settings(store.installation).map(|_| member.derive_secret("hubbub shared pages")).transpose()?;
         let cache = cache_secret.map(|secret| Arc::new(Cache::new(self.ephemeral.clone(), &secret)));
         // Only a store that has barriers can fail to provide one.
@@ -185,7 +185,7 @@ impl Startup<'_> {
         let (tail_events_max, tail_bytes_max) = config.rooms.tail_limits(has_barrier);
         let settings =
             actors::Config { cache, tail_events_max, tail_bytes_max, ..configured::actors(config, store.installation, store.slots) };
-        let context = placement::cluster_context(member, peers, *alone);
+        let context = placement::cluster_context(member, peers, *standalone_reason);
         let initial_table = member.ring().table();
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
         node.set_rpc_handlers_pending(true);
@@ -266,7 +266,7 @@ impl Startup<'_> {
             auth: auth.clone(),
             records: self.records.clone(),
             node: node.clone(),
-            group: Some(self.cluster.clone()),
+            cluster: Some(self.cluster.clone()),
             observer,
             watch: Some(sampler),
             transfers: Some(admin::transfer::Transfers::new(transfers)),

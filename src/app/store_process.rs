@@ -80,7 +80,7 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     let ledger_task = features::task::spawn(keeper.clone().follow(store.erasure_notices()));
     let handler = Maintenance { handler: StoreAdminHandler, backups, health: health.clone(), files: None };
     let admin_task = features::task::spawn(admin::socket::serve(socket, handler));
-    let server = Server::start(listener, store.clone(), ServerConfig { door: acceptor, ..ServerConfig::new(secret) })?;
+    let server = Server::start(listener, store.clone(), ServerConfig { acceptor, ..ServerConfig::new(secret) })?;
     health.serving();
     super::systemd::notify_ready();
     tracing::info!(address = %server.address(), admin = admin_address.map(tracing::field::display), data = %options.data_dir.display(), "serving the store");
@@ -122,7 +122,7 @@ fn load_or_create_secret(file: &Path) -> anyhow::Result<Secret> {
 struct StoreAdminHandler;
 
 impl ExecuteCommand for StoreAdminHandler {
-    async fn carry_out(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
+    async fn execute_command(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
         match command {
             AdminCommand::SetLogLevel { level } => set_log_level(&level),
             _ => Err(Refused::new(ErrorCode::BadRequest, "a store process does not manage users or rooms; run the command on a node")),

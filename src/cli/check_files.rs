@@ -56,7 +56,7 @@ pub async fn check(connection: &AdminConnection, data_dir: &Path, allow_missing:
 /// `None` if the store is not encrypted, or the node's release does not know the command.
 async fn plain_files(connection: &AdminConnection) -> anyhow::Result<Option<PlainFiles>> {
     match execute(connection, AddedCommand::PlainFiles {}).await {
-        Err(error) if matches!(error.downcast_ref(), Some(client::Error::Broken(_))) => {
+        Err(error) if matches!(error.downcast_ref(), Some(client::Error::Io(_))) => {
             eprintln!("hubbub: cannot look for unencrypted files; the node may run an earlier version: {error:#}");
             Ok(None)
         }

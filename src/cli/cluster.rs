@@ -113,11 +113,13 @@ pub fn as_text(response: &command::ClusterResponse) -> String {
     match response {
         command::ClusterResponse::Status(overview) => overview.to_string(),
         command::ClusterResponse::Token { token } => format!("{token}\n"),
-        command::ClusterResponse::Drains { node } => format!("draining node {node}; `hubbub cluster status` shows its remaining slots\n"),
+        command::ClusterResponse::Draining { node } => format!("draining node {node}; `hubbub cluster status` shows its remaining slots\n"),
         command::ClusterResponse::Activated { node } => format!("node {node} is active; slots move to it automatically\n"),
-        command::ClusterResponse::Rebalances { moves: 0, at_once } => format!("slots are balanced; {}\n", describe_move_limit(*at_once)),
-        command::ClusterResponse::Rebalances { moves, at_once } => {
-            format!("{moves} slots to move; {}; `hubbub cluster status` shows progress\n", describe_move_limit(*at_once))
+        command::ClusterResponse::Rebalancing { moves: 0, concurrent_moves } => {
+            format!("slots are balanced; {}\n", describe_move_limit(*concurrent_moves))
+        }
+        command::ClusterResponse::Rebalancing { moves, concurrent_moves } => {
+            format!("{moves} slots to move; {}; `hubbub cluster status` shows progress\n", describe_move_limit(*concurrent_moves))
         }
         command::ClusterResponse::Removed { node } => format!("node {node} removed\n"),
     }

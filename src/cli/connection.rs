@@ -100,7 +100,7 @@ impl AdminConnection {
                     if !is_read(&command) {
                         binding::record_offline_write(&*handler.handler.records, data_dir).await?;
                     }
-                    Ok(handler.carry_out(command).await?)
+                    Ok(handler.execute_command(command).await?)
                 }
             }
         })
@@ -117,7 +117,7 @@ impl AdminConnection {
                 if !is_added_read(&command) {
                     binding::record_offline_write(&*handler.handler.records, data_dir).await?;
                 }
-                Ok(handler.carry_out_added(command).await?)
+                Ok(handler.execute_added(command).await?)
             }
         }
     }
@@ -152,7 +152,7 @@ fn is_read(command: &AdminCommand) -> bool {
             | AdminCommand::ApiKey(ApiKeyAdminCommand::List)
             | AdminCommand::ListRoomsPage { .. }
             | AdminCommand::Export { .. }
-            | AdminCommand::ExportSaid { .. }
+            | AdminCommand::ExportLines { .. }
             | AdminCommand::CreateBackup(_)
             | AdminCommand::CheckFiles { .. }
             | AdminCommand::HealthNotes {}

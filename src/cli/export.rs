@@ -34,13 +34,13 @@ pub async fn export(connection: &AdminConnection, room: RoomId, as_events: bool)
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
     let mut after = 0;
     loop {
-        let command = if as_events { AdminCommand::Export { room, after } } else { AdminCommand::ExportSaid { room, after } };
+        let command = if as_events { AdminCommand::Export { room, after } } else { AdminCommand::ExportLines { room, after } };
         let (to, head) = match connection.execute(command).await? {
             AdminResponse::Exported(page) => {
                 page.events.iter().try_for_each(|event| write_line(&mut out, event))?;
                 (page.to, page.head)
             }
-            AdminResponse::Said { lines, to, head } => {
+            AdminResponse::ExportedLines { lines, to, head } => {
                 lines.iter().try_for_each(|line| write_line(&mut out, line))?;
                 (to, head)
             }

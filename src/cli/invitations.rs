@@ -20,8 +20,8 @@ const AUTHORS_PER_POLL: usize = 200;
 /// For each `AUTHORS_PER_POLL` authors who are waiting.
 const POLL: Duration = Duration::from_millis(250);
 /// How long to wait without progress while the mail server defers, and while it fails.
-const PATIENCE: Duration = Duration::from_secs(180);
-const PATIENCE_FAILING: Duration = Duration::from_secs(15);
+const STALL_TIMEOUT: Duration = Duration::from_secs(180);
+const FAILING_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 struct Results<'a> {
     url: &'a str,
@@ -98,7 +98,7 @@ async fn follow(connection: &AdminConnection, mut waiting: Vec<AuthorInvitation>
             progressed_at = Instant::now();
         }
         let is_failing = deliveries.iter().any(|delivery| delivery.error.is_some());
-        let gives_up = progressed_at.elapsed() > if is_failing { PATIENCE_FAILING } else { PATIENCE };
+        let gives_up = progressed_at.elapsed() > if is_failing { FAILING_STALL_TIMEOUT } else { STALL_TIMEOUT };
         for (invitation, delivery) in std::mem::take(&mut waiting).into_iter().zip(deliveries) {
             if delivery.queued && !gives_up {
                 waiting.push(invitation);

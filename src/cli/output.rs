@@ -31,16 +31,16 @@ fn as_text(response: &AdminResponse, generated_password: Option<&str>) -> String
     let lines = |lines: Vec<String>| lines.iter().map(|line| format!("{line}\n")).collect();
     let mut text = match response {
         AdminResponse::Top(board) => board.to_string(),
-        AdminResponse::Traced(_) | AdminResponse::Traces(_) | AdminResponse::Follows { .. } => super::trace::as_text(response),
+        AdminResponse::Traced(_) | AdminResponse::Traces(_) | AdminResponse::TracingStarted { .. } => super::trace::as_text(response),
         AdminResponse::Cluster(response) => super::cluster::as_text(response),
-        AdminResponse::Measured(measured) => format!("{} intervals measured\n", measured.stretches.len()),
+        AdminResponse::Measured(measured) => format!("{} intervals measured\n", measured.intervals.len()),
         AdminResponse::Done {} => "done\n".to_owned(),
         AdminResponse::User(user) => {
             format!("created user {}{}: {}\n", user.name, if user.admin { " (administrator)" } else { "" }, user.id)
         }
         AdminResponse::Erasure(erasure) => super::erasure::as_text(erasure),
         AdminResponse::Users { users } => lines(users.iter().map(user_line).collect()),
-        AdminResponse::People { people: users } => lines(users.iter().map(|user| format!("{}  {}", user.id, user.name)).collect()),
+        AdminResponse::EnsuredUsers { users } => lines(users.iter().map(|user| format!("{}  {}", user.id, user.name)).collect()),
         AdminResponse::Token { access, expires_in_s, refresh, .. } => {
             format!("access   {access}\nrefresh  {refresh}\nthe access token expires in {expires_in_s} s\n")
         }
@@ -56,7 +56,7 @@ fn as_text(response: &AdminResponse, generated_password: Option<&str>) -> String
         AdminResponse::Room { room } => format!("{room}\n"),
         AdminResponse::Exported(page) => format!("{} events of {}\n", page.events.len(), page.head),
         AdminResponse::Transfer(chunk) => format!("transfer {}\n", chunk.id),
-        AdminResponse::Said { lines, head, .. } => format!("{} messages up to event {head}\n", lines.len()),
+        AdminResponse::ExportedLines { lines, head, .. } => format!("{} messages up to event {head}\n", lines.len()),
         AdminResponse::BackupReport(report) => format!("backed up {} rows ({} bytes)\n", report.rows, report.bytes),
         AdminResponse::FilesChecked(check) => {
             format!("checked {} files ({} bytes); missing or damaged: {}\n", check.files, check.bytes, check.missing.len())

@@ -68,10 +68,10 @@ pub async fn run(args: PlanArgs, config: &Config, additions: &Additions, json: b
         return Ok(());
     }
     let mut estimate = plan::plan(args.workload(config, measured.machine)?, &measured)?;
-    estimate.remarks.extend(store_remark(config.store.backend, estimate.needs.nodes.likely));
+    estimate.notes.extend(store_note(config.store.backend, estimate.required.nodes.likely));
     if config.store.backend == Backend::Cql {
-        let remarks = plan::database_remarks(&estimate, additions.cluster.slots, additions.cql.append_gap_ms);
-        estimate.remarks.extend(remarks);
+        let notes = plan::database_notes(&estimate, additions.cluster.slots, additions.cql.append_gap_ms);
+        estimate.notes.extend(notes);
     }
     output::print(&if json { format!("{}\n", serde_json::to_string(&estimate)?) } else { estimate.to_string() });
     Ok(())
@@ -81,7 +81,7 @@ pub async fn run(args: PlanArgs, config: &Config, additions: &Additions, json: b
 async fn load_measurements(runs: &[PathBuf], config: &Config) -> anyhow::Result<Measurements> {
     let data_dir = &config.node.data_dir;
     let from_node = match client::connect(data_dir).await? {
-        Some(running) => match running.call(&AdminCommand::Measured {}).await? {
+        Some(running) => match running.call(&AdminCommand::Measure {}).await? {
             AdminResponse::Measured(measured) => Some(measured),
             _ => bail!("unexpected response; the node may run a different version"),
         },
@@ -124,7 +124,7 @@ impl PlanArgs {
             messages_per_day: messages_per_second * busy_s,
             room: self.room,
             text_bytes: self.text,
-            kept_days: self.keep,
+            retention_days: self.keep,
             replicas: self.replicas.unwrap_or(default_replicas),
             bounds: NodeLimits {
                 machine: Machine {
@@ -156,7 +156,7 @@ impl PlanArgs {
 }
 
 /// Returns a remark on the store resources that the estimate leaves out.
-fn store_remark(backend: Backend, nodes: f64) -> Option<String> {
+fn store_note(backend: Backend, nodes: f64) -> Option<String> {
     match backend {
         Backend::Embedded if nodes > 1.0 => {
             Some("multiple nodes need a shared store process or database, whose CPU and memory are not included".into())

@@ -34,8 +34,8 @@ pub async fn run(command: TraceCommand, config: &Config, json: bool) -> anyhow::
     let minutes = minutes.unwrap_or(DEFAULT_MINUTES);
     let admin_command = match (message, room, user) {
         (Some(message), ..) => AdminCommand::Trace { message: parse_trace_query(&message).map_err(anyhow::Error::msg)? },
-        (None, Some(room), _) => AdminCommand::Follow { whose: TraceSubject::Room(room), minutes },
-        (None, None, Some(name)) => AdminCommand::Follow { whose: TraceSubject::User(name), minutes },
+        (None, Some(room), _) => AdminCommand::StartTracing { whose: TraceSubject::Room(room), minutes },
+        (None, None, Some(name)) => AdminCommand::StartTracing { whose: TraceSubject::User(name), minutes },
         (None, None, None) => AdminCommand::Traces {},
     };
     let data_dir = &config.node.data_dir;
@@ -55,7 +55,7 @@ pub fn as_text(response: &AdminResponse) -> String {
         AdminResponse::Traced(found) => journey::as_text(found),
         AdminResponse::Traces(list) if list.is_empty() => "no traces yet\n".into(),
         AdminResponse::Traces(list) => list.iter().map(|found| format!("{}\n", journey::as_line(found))).collect(),
-        AdminResponse::Follows { nodes, minutes } => {
+        AdminResponse::TracingStarted { nodes, minutes } => {
             format!("tracing on {nodes} nodes for {minutes} minutes; list the results with `hubbub trace`\n")
         }
         _ => String::new(),

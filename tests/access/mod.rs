@@ -46,7 +46,7 @@ impl User {
         match self.api.call(method.parse().unwrap(), path, (!body.is_null()).then(|| body.to_string().into())).await {
             Ok(value) => Ok(value),
             // A success without a body.
-            Err(Error::Answer { .. }) => Ok(Value::Null),
+            Err(Error::Response { .. }) => Ok(Value::Null),
             Err(Error::Problem(problem)) => Err(problem.code),
             Err(error) => panic!("{request}: {error}"),
         }

@@ -65,7 +65,7 @@ async fn invalid_names_and_passwords_are_rejected() {
             invite: None,
         };
         let error = node.auth.sign_up(request, origin()).await.err();
-        assert!(matches!(error, Some(Error::Rule(_))), "{name:?} {display:?}: {error:?}");
+        assert!(matches!(error, Some(Error::Invalid(_))), "{name:?} {display:?}: {error:?}");
     }
 }
 

@@ -302,7 +302,7 @@ async fn control_and_direction_characters_are_removed_from_device_labels() {
 async fn a_lost_store_response_during_rotation_is_not_treated_as_reuse() {
     let node = TestAuth::new().await;
     let first = node.sign_up("ada").await.unwrap();
-    let mut faults = vec![Fault::AnswerLost, Fault::Never].into_iter();
+    let mut faults = vec![Fault::ResponseLost, Fault::Dropped].into_iter();
     node.store.set_faults(move |_| faults.next().unwrap_or(Fault::None));
     let second = node.refresh(&first.refresh).await.unwrap();
     assert!(node.refresh(&second.refresh).await.is_ok());

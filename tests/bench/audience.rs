@@ -117,8 +117,11 @@ async fn a_viewer_that_loses_or_repeats_an_event_fails_the_run() {
         let (has_passed, report, expected) = event_with(bug).await;
         let expected = expected.unwrap_or_else(|| panic!("{bug:?} was never injected"));
         assert_eq!((has_passed, report.verdict), (false, Verdict::Red), "{bug:?}");
-        let violations = &report.integrity.offences;
-        assert!(violations.iter().any(|it| it.what.contains("viewer") && it.what.contains(&expected)), "{bug:?}: {violations:#?}");
+        let violations = &report.integrity.violations;
+        assert!(
+            violations.iter().any(|it| it.description.contains("viewer") && it.description.contains(&expected)),
+            "{bug:?}: {violations:#?}"
+        );
     });
     futures_util::future::join_all(runs).await;
 }

@@ -67,7 +67,7 @@ fn the_search_finds_the_user_limit_on_reused_accounts_and_rooms() {
     assert!(code == 0 && text.contains("User limit: 30. At 40 users, connect.per_second was 40.00 (threshold 35)"), "{text}");
     assert_eq!(text.matches(", 40 users: failed").count(), 2, "{text}");
     let report = report.unwrap();
-    assert_eq!((report.figures[0].value, report.integrity.receivers, report.integrity.rooms), (30.0, 30, 9));
+    assert_eq!((report.metrics[0].value, report.integrity.receivers, report.integrity.rooms), (30.0, 30, 9));
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn a_cluster_with_limited_nodes_reports_its_cpu_use_or_the_missing_permission() 
     }
     assert!(code == 0 && text.contains("CPU in cores: node limit 0.500, nodes ") && !text.contains("cannot remove"), "{text}");
     let report = report.unwrap();
-    let names: Vec<_> = report.figures.iter().map(|figure| figure.name.as_str()).collect();
+    let names: Vec<_> = report.metrics.iter().map(|metric| metric.name.as_str()).collect();
     assert_eq!(names, ["user limit", "node CPU limit", "nodes CPU", "busiest node CPU", "store CPU", "machine CPU", "generator CPU"]);
     assert!(report.server.config.iter().any(|key| key == "edge.io_workers=1"), "{text}");
 }

@@ -18,7 +18,7 @@ fn every_stage_is_verified_and_the_killed_nodes_clients_return() {
     assert_eq!(report.integrity.unfinished, None, "{text}");
     assert!(report.integrity.due > 0 && report.integrity.delivered == report.integrity.due, "{text}");
     assert!(report.integrity.rooms > 0 && !text.contains(" in 0 rooms"), "{text}");
-    let value = |name: &str| report.figures.iter().find(|figure| figure.name == name).unwrap_or_else(|| panic!("no {name}: {text}")).value;
+    let value = |name: &str| report.metrics.iter().find(|metric| metric.name == name).unwrap_or_else(|| panic!("no {name}: {text}")).value;
     for stage in ["", " (kill)", " (join)"] {
         assert_eq!(value(&format!("verified{stage}")), 120.0, "{text}");
         assert_eq!(value(&format!("integrity{stage}")), 0.0, "{text}");

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use loadtest::client::Trust;
 use loadtest::process::{self, Process};
-use loadtest::report::{Offending, RunReport, Verdict};
+use loadtest::report::{RunReport, Verdict, ViolationKind};
 use loadtest::run::{self, MonitoredNode, Options, RemoteWorkers, RunEvent, WorkerKind, WorkerOptions};
 use loadtest::scenario::Scenario;
 use proxy::{InjectedBug, Proxy};
@@ -43,7 +43,7 @@ async fn start(folder: &Path) -> Process {
 }
 
 fn thread_workers(workers: u32) -> WorkerOptions {
-    WorkerOptions { workers, kind: WorkerKind::Thread, guests: None }
+    WorkerOptions { workers, kind: WorkerKind::Thread, remote: None }
 }
 
 async fn run(scenario: &Scenario, options: &Options) -> RunReport {
@@ -66,8 +66,8 @@ async fn run_passes_through_cut_kill_and_pause_faults() {
     assert_eq!(report.verdict, Verdict::Green, "{:#?}", report.integrity);
     let integrity = &report.integrity;
     assert!(
-        integrity.asked > 50
-            && integrity.acked == integrity.asked
+        integrity.submitted > 50
+            && integrity.acked == integrity.submitted
             && integrity.delivered == integrity.due
             && integrity.due >= integrity.acked * 6,
         "{integrity:#?}"
@@ -87,11 +87,11 @@ async fn several_workers_report_the_same_counts_as_one() {
     let process = start(folder.path()).await;
     let mut options = Options::new("run", process.target().node);
     let one = run(&scenario(""), &options).await;
-    options.hiring = thread_workers(3);
+    options.workers = thread_workers(3);
     options.history = Some(folder.path().join("history"));
     let three = run(&scenario(""), &options).await;
     assert_eq!((one.verdict, three.verdict), (Verdict::Green, Verdict::Green), "{:#?}", three.integrity);
-    let counts = |it: &RunReport| (it.integrity.asked, it.integrity.due, it.integrity.delivered, it.integrity.receivers);
+    let counts = |it: &RunReport| (it.integrity.submitted, it.integrity.due, it.integrity.delivered, it.integrity.receivers);
     assert_eq!(counts(&one), counts(&three));
     assert_eq!(three.generator.workers, 3);
     // The histories of all workers are checked together, including deliveries across workers.
@@ -138,7 +138,7 @@ async fn users_and_rooms_are_divided_among_independent_nodes() {
     let (first, second) = (start(&folder.path().join("1")).await, start(&folder.path().join("2")).await);
     let mut options = Options::new("run", first.target().node);
     options.addresses.push(second.target().node);
-    (options.nodes, options.hiring) = (vec![MonitoredNode::started(first).await, MonitoredNode::started(second).await], thread_workers(2));
+    (options.nodes, options.workers) = (vec![MonitoredNode::started(first).await, MonitoredNode::started(second).await], thread_workers(2));
     let report = run(&scenario(""), &options).await;
     let integrity = &report.integrity;
     assert_eq!(
@@ -158,11 +158,11 @@ async fn lost_worker_fails_the_run_with_a_clear_error() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(folder.path()).await;
     let mut options = Options::new("run", process.target().node);
-    options.hiring = WorkerOptions { guests: Some(RemoteWorkers { listen: ([127, 0, 0, 1], 0).into(), count: 1 }), ..thread_workers(1) };
+    options.workers = WorkerOptions { remote: Some(RemoteWorkers { listen: ([127, 0, 0, 1], 0).into(), count: 1 }), ..thread_workers(1) };
     // The remote worker runs in its own runtime and is dropped with it.
     let remote_worker = std::sync::Mutex::new(None);
     let on_event = |event| match event {
-        RunEvent::Wanted(instruction) => {
+        RunEvent::Instruction(instruction) => {
             let words: Vec<_> = instruction.split_whitespace().collect();
             let after = |flag| words[words.iter().position(|word| *word == flag).unwrap() + 1].trim_end_matches('`').to_owned();
             let (coordinator, key) = (after("--coordinator").parse().unwrap(), after("--key"));
@@ -192,8 +192,8 @@ async fn every_injected_bug_fails_the_run_and_names_the_message() {
     let node = process.target().node;
     let cases = [
         (InjectedBug::AckWithoutPersisting, Offending::Lost),
-        (InjectedBug::CommitTwice, Offending::Doubled),
-        (InjectedBug::DeliverTwice, Offending::Doubled),
+        (InjectedBug::CommitTwice, Offending::Duplicated),
+        (InjectedBug::DeliverTwice, Offending::Duplicated),
         (InjectedBug::SwapDeliveries, Offending::Reordered),
         (InjectedBug::SwapCommits, Offending::Reordered),
         (InjectedBug::DropDelivery, Offending::Lost),
@@ -203,12 +203,15 @@ async fn every_injected_bug_fails_the_run_and_names_the_message() {
     // Two workers cover the case in which sender and recipients belong to different workers.
     let runs = cases.iter().flat_map(|it| [1, 2].map(|workers| (*it, workers))).map(|((bug, kind), workers)| async move {
         let proxy = Proxy::start(node, bug).await;
-        let options = Options { hiring: thread_workers(workers), ..Options::new("run", proxy.address) };
+        let options = Options { workers: thread_workers(workers), ..Options::new("run", proxy.address) };
         let report = run(&scenario(""), &options).await;
         let expected = proxy.expected_violation().unwrap_or_else(|| panic!("{bug:?} was never injected"));
         assert_eq!((report.verdict, report.exit_code), (Verdict::Red, 1), "{bug:?}");
-        let violations = &report.integrity.offences;
-        assert!(violations.iter().any(|it| it.kind == kind && it.what.contains(&expected)), "{bug:?} with {expected}: {violations:#?}");
+        let violations = &report.integrity.violations;
+        assert!(
+            violations.iter().any(|it| it.kind == kind && it.description.contains(&expected)),
+            "{bug:?} with {expected}: {violations:#?}"
+        );
     });
     futures_util::future::join_all(runs).await;
 }
@@ -218,7 +221,7 @@ async fn run_whose_node_hangs_and_dies_keeps_its_counts_and_judges_no_threshold(
     let folder = tempfile::tempdir().unwrap();
     let process = start(folder.path()).await;
     let pid = process.pid();
-    let mut options = Options { hiring: thread_workers(2), ..Options::new("run", process.target().node) };
+    let mut options = Options { workers: thread_workers(2), ..Options::new("run", process.target().node) };
     options.nodes = vec![MonitoredNode::started(process).await];
     let threshold = "[[threshold]]\nof = \"post.intended.p95_ms\"\nat_most = 3600000\n";
     let scenario = Scenario::read(&format!("{}{threshold}", SCENARIO.replace("\"2s\"", "\"1h\""))).unwrap();
@@ -236,7 +239,7 @@ async fn run_whose_node_hangs_and_dies_keeps_its_counts_and_judges_no_threshold(
     let integrity = &report.integrity;
     assert!(integrity.unfinished.as_ref().is_some_and(|reason| reason.contains("the node exited")), "{integrity:#?}");
     assert!(integrity.acked > 0 && integrity.unknown >= 20 && integrity.delivered > 0, "{integrity:#?}");
-    assert_eq!(integrity.asked, integrity.acked + integrity.refused + integrity.unknown);
+    assert_eq!(integrity.submitted, integrity.acked + integrity.refused + integrity.unknown);
     assert_eq!((report.exit_code, report.thresholds[0].met), (1, None));
     let post = report.action("post").unwrap();
     assert!(post.done < post.count, "{post:?}");

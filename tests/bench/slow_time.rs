@@ -38,7 +38,7 @@ fn workers_and_a_restarted_node_keep_their_rates_in_slow_time() {
     assert_eq!((report.integrity.acked, report.integrity.delivered), (40, 200), "{text}");
     // A busy machine only adds real time.
     assert!(real_s >= report.elapsed_s + 3.0 * report.duration_s(), "{real_s} s: {text}");
-    assert!(report.figures.iter().any(|figure| figure.name == "slow time" && figure.value == 4.0), "{text}");
+    assert!(report.metrics.iter().any(|metric| metric.name == "slow time" && metric.value == 4.0), "{text}");
     assert!(text.contains(&format!("act as {} virtual cores", report.machine.processors)), "{text}");
 }
 

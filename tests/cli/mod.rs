@@ -357,8 +357,8 @@ fn a_failed_join_is_explained_in_one_line() {
 
 /// Returns the report of a ten-second load test, in the harness's format.
 fn load_test_report(cpu_percent: f64) -> Vec<u8> {
-    use loadtest::report::{Beat, Machine, Moment, Node, NodeMoment, Phase, RunReport, Server};
-    let beat = |count| Beat { count, ..Beat::default() };
+    use loadtest::report::{Machine, Moment, Node, NodeMoment, Phase, RunReport, SecondLatency, Server};
+    let beat = |count| SecondLatency { count, ..SecondLatency::default() };
     let moment = |second: u32| Moment {
         at_s: second.into(),
         actions: [("post".to_owned(), beat(500)), ("deliver".to_owned(), beat(5_000))].into(),

@@ -57,7 +57,7 @@ fn room_that_is_shown_before_it_is_joined_counts_as_shown() {
     for _ in ["joined", "joined again"] {
         edge.send_command(WorkerCommand::Join { connection, user: user(1), room: room(1) });
         assert_eq!(broadcast(&edge, &[typing(&[9])], [&mut client]), [[typing(&[9])]]);
-        edge.send_command(WorkerCommand::Part { connection, room: room(1) });
+        edge.send_command(WorkerCommand::Leave { connection, room: room(1) });
     }
 }
 

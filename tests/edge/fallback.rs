@@ -293,7 +293,7 @@ fn a_drain_refuses_new_streams_and_tells_open_ones_to_reconnect() {
         stream.send(ping(1).trim());
         assert!(stream.next_event().get("pong").is_some());
     }
-    edge.send_command(WorkerCommand::Drain(Drain { within_ms: 60_000, spread_ms: 60_000, in_turn: false }));
+    edge.send_command(WorkerCommand::Drain(Drain { timeout_ms: 60_000, spread_ms: 60_000, is_staggered: false }));
     for stream in &mut streams {
         assert!(stream.next_event().get("draining").is_some());
         assert!(stream.next_event().get("reconnect").is_some());

@@ -54,7 +54,7 @@ fn events_held_for_the_initial_sync_follow_it_in_order() {
     edge.broadcast(room(1), vec![message(room(1), 5, "five")]);
     edge.broadcast(room(1), vec![message(room(1), 6, "six")]);
     let events = vec![ready(user(1)), message(room(1), 3, "three"), message(room(1), 4, "four")];
-    edge.send_command(WorkerCommand::Greet { connection, user: user(1), events });
+    edge.send_command(WorkerCommand::InitialSync { connection, user: user(1), events });
     edge.broadcast(room(1), vec![message(room(1), 7, "seven")]);
     assert!(matches!(client.event(), ServerEvent::Ready(_)));
     for expected in 3..=7 {
@@ -72,7 +72,7 @@ fn double_subscription_does_not_repeat_events_from_the_initial_sync() {
     join();
     edge.broadcast(room(1), vec![message(room(1), 6, "six")]);
     let events = vec![ready_in(user(1), &[(room(1), 5)]), message(room(1), 4, "four"), message(room(1), 5, "five")];
-    edge.send_command(WorkerCommand::Greet { connection, user: user(1), events });
+    edge.send_command(WorkerCommand::InitialSync { connection, user: user(1), events });
     edge.broadcast(room(1), vec![message(room(1), 7, "seven")]);
     assert!(matches!(client.event(), ServerEvent::Ready(_)));
     for expected in 4..=7 {

@@ -203,7 +203,7 @@ fn drain_notifies_clients_waits_for_responses_and_rejects_upgrades() {
         socket.read_head()[9..12].to_owned()
     };
     assert_eq!([status_of("/v1/ws"), status_of("/elsewhere")], ["503", "404"], "sockets are refused, other requests answered");
-    edge.send_command(WorkerCommand::Drain(Drain { within_ms: 60_000, spread_ms: 60_000, in_turn: false }));
+    edge.send_command(WorkerCommand::Drain(Drain { timeout_ms: 60_000, spread_ms: 60_000, is_staggered: false }));
     let expect_drain = |client: &mut Client| {
         assert!(matches!(client.event(), ServerEvent::Draining {}));
         assert!(matches!(client.event(), ServerEvent::Reconnect(hint) if hint.delay_ms <= 60_000));
@@ -221,7 +221,7 @@ fn node_that_is_fit_again_accepts_clients_after_its_drain() {
     let edge = TestEdge::new();
     let (mut client, _) = edge.member(user(1), &[]);
     edge.listener.set_unfit(true);
-    edge.send_command(WorkerCommand::Drain(Drain { within_ms: 0, spread_ms: 0, in_turn: false }));
+    edge.send_command(WorkerCommand::Drain(Drain { timeout_ms: 0, spread_ms: 0, is_staggered: false }));
     assert!(matches!(client.event(), ServerEvent::Draining {}));
     assert!(matches!(client.event(), ServerEvent::Reconnect(_)));
     drop(client);
@@ -237,7 +237,7 @@ fn node_that_is_fit_again_accepts_clients_after_its_drain() {
 
 #[test]
 fn staggered_drain_serves_clients_until_they_must_reconnect() {
-    let staggered = |spread_ms| WorkerCommand::Drain(Drain { within_ms: 600_000, spread_ms, in_turn: true });
+    let staggered = |spread_ms| WorkerCommand::Drain(Drain { timeout_ms: 600_000, spread_ms, is_staggered: true });
     // Only the drain schedule wakes the worker.
     let edge = TestEdge::with(Limits { hello_ms: 600_000, ..Limits::default() });
     let (mut client, connection) = edge.member(user(1), &[room(1)]);

@@ -32,9 +32,9 @@ fn live_events_follow_an_initial_sync_larger_than_the_outbox() {
     let gap = ServerEvent::Gap(Gap { room: room(2), from: 1, to: 900 });
     let mut events = vec![ready_in(user(1), &vec![(room(2), 900); 10_000])];
     events.extend(vec![EncodedEvent::new(gap.clone()); 10_000]);
-    edge.queues[usize::from(connection.lot)].push_all([
+    edge.queues[usize::from(connection.worker)].push_all([
         WorkerCommand::Join { connection, user: user(1), room: room(1) },
-        WorkerCommand::Greet { connection, user: user(1), events },
+        WorkerCommand::InitialSync { connection, user: user(1), events },
         WorkerCommand::Batch { room: room(1), events: vec![message(room(1), 1, "live")], removed: None },
     ]);
     assert!(matches!(client.event(), ServerEvent::Ready(ready) if ready.rooms.len() == 10_000));

@@ -81,7 +81,7 @@ fn unsubscribed_connection_receives_no_more_room_events() {
     let edge = TestEdge::new();
     let (mut client, connection) = edge.member(user(1), &[room(1), room(2)]);
     edge.broadcast(room(1), vec![message(room(1), 1, "one")]);
-    edge.send_command(WorkerCommand::Part { connection, room: room(1) });
+    edge.send_command(WorkerCommand::Leave { connection, room: room(1) });
     edge.broadcast(room(1), vec![message(room(1), 2, "two")]);
     edge.broadcast(room(2), vec![message(room(2), 50, "other")]);
     assert_eq!(seqs(&mut client, 2), [1, 50]);

@@ -130,11 +130,11 @@ fn memory_pressure_closes_only_the_slowest_connections_needed() {
     flood(&edge, room(1), 1..=FLOOD, &mut neighbour);
     edge.send_command(WorkerCommand::Send { connection: first, event: message(room(2), 1, &"x".repeat(32 * 1024)) });
     for expected in [first, second] {
-        edge.send_command(WorkerCommand::Slowest { bytes: 1 });
+        edge.send_command(WorkerCommand::CloseSlowest { bytes: 1 });
         assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { connection, .. } if connection == expected));
         edge.broadcast(room(2), Vec::new());
     }
-    edge.send_command(WorkerCommand::Slowest { bytes: u64::MAX });
+    edge.send_command(WorkerCommand::CloseSlowest { bytes: u64::MAX });
     edge.broadcast(room(1), vec![message(room(1), FLOOD + 1, "who keeps up stays")]);
     assert_eq!(next_seq(&mut neighbour), FLOOD + 1);
     assert!(edge.has_no_events());

@@ -25,7 +25,7 @@ fn large_room(limits: Limits) -> (TestEdge, Vec<(Client, ConnectionId)>) {
 /// The `Part` keeps the worker from merging the batch with the next one.
 fn separate_batch(seq: u64, connection: ConnectionId) -> [WorkerCommand; 2] {
     let batch = WorkerCommand::Batch { room: room(1), events: vec![message(room(1), seq, "text")], removed: None };
-    [batch, WorkerCommand::Part { connection, room: room(2) }]
+    [batch, WorkerCommand::Leave { connection, room: room(2) }]
 }
 
 fn marker(connection: ConnectionId) -> WorkerCommand {
@@ -60,7 +60,7 @@ fn subscriptions_start_and_end_at_their_seq_during_a_tick() {
     for seq in 1..=12 {
         commands.extend(separate_batch(seq, bystander));
         match seq {
-            6 => commands.extend([parting, rejoining].map(|connection| WorkerCommand::Part { connection, room: room(1) })),
+            6 => commands.extend([parting, rejoining].map(|connection| WorkerCommand::Leave { connection, room: room(1) })),
             7 => commands.push(WorkerCommand::Batch { room: room(1), events: Vec::new(), removed: Some(user(2)) }),
             8 => commands.extend([(joining, 100), (rejoining, 3), (repeated, 4)].map(|(connection, n)| WorkerCommand::Join {
                 connection,
@@ -101,7 +101,7 @@ fn responses_overtake_a_sliced_fan_out_but_subscriptions_keep_their_seq() {
     let batch = |seq| WorkerCommand::Batch { room: room(1), events: vec![message(room(1), seq, "text")], removed: None };
     let (join, part) = (
         WorkerCommand::Join { connection: joining, user: user(100), room: room(1) },
-        WorkerCommand::Part { connection: parting, room: room(1) },
+        WorkerCommand::Leave { connection: parting, room: room(1) },
     );
     edge.queues[0].push_all([batch(1), marker(last), join, batch(2), part, batch(3)]);
     assert_eq!(received(&mut members[39].0, 4), [0, 1, 2, 3]);
@@ -162,7 +162,7 @@ fn later_slices_of_a_fan_out_also_get_the_events_that_arrived_meanwhile() {
     let (edge, mut members) = large_room(Limits { slice_members: 4, ..Limits::default() });
     let [first, last] = [0, 39].map(|n| members[n].1);
     // The `Part` waits for the fan-out, so the marker separates its writes from those of the next tick.
-    let after_fan_out = [WorkerCommand::Part { connection: first, room: room(1) }, marker(last)];
+    let after_fan_out = [WorkerCommand::Leave { connection: first, room: room(1) }, marker(last)];
     let batches = (1..=3).flat_map(|seq| separate_batch(seq, first));
     edge.queues[0].push_all(batches.chain(after_fan_out).chain(separate_batch(4, first)));
     assert_eq!(received(&mut members[39].0, 5), [1, 2, 3, 0, 4]);

@@ -182,7 +182,7 @@ impl IdleNode {
         let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
         let (reply_tx, reply_rx) = oneshot::channel();
         let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members[1..].to_vec() };
-        self.node.submit([Submission { user: members[0], header, act: create, destination: Destination::Caller(reply_tx) }]);
+        self.node.submit([Submission { user: members[0], header, command: create, destination: Destination::Caller(reply_tx) }]);
         self.runtime.block_on(reply_rx).unwrap().unwrap();
     }
 
@@ -242,7 +242,7 @@ fn dispatch(node: &Node, runtime: &tokio::runtime::Handle, event: WorkerEvent) {
                 node.attach(attach).await.unwrap();
             });
         }
-        WorkerEvent::Left { room, lot: worker, count } => node.unsubscribe(room, worker, count),
+        WorkerEvent::Unsubscribed { room, worker, count } => node.unsubscribe(room, worker, count),
         WorkerEvent::Closed { connection, user: Some(user) } => node.detach(user, connection),
         WorkerEvent::Event { .. } | WorkerEvent::Renew { .. } | WorkerEvent::Closed { .. } | WorkerEvent::Viewer(_) => {}
     }

@@ -16,10 +16,10 @@ fn held(kind: Kind) -> u64 {
     Holdings::measure().bytes_of(kind)
 }
 
-async fn submit(node: &Node, room: RoomId, cmid: Cmid, act: RoomCommand) -> u64 {
+async fn submit(node: &Node, room: RoomId, cmid: Cmid, command: RoomCommand) -> u64 {
     let (reply_tx, reply_rx) = oneshot::channel();
-    let order = RequestHeader { id: 0, room, cmid, after: 0, prev: None };
-    node.submit([Submission { user: UserId::from_bytes([1; 16]), header: order, act, destination: Destination::Caller(reply_tx) }]);
+    let header = RequestHeader { id: 0, room, cmid, after: 0, prev: None };
+    node.submit([Submission { user: UserId::from_bytes([1; 16]), header, command, destination: Destination::Caller(reply_tx) }]);
     reply_rx.await.unwrap().unwrap().seq
 }
 

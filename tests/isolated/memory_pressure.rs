@@ -38,14 +38,14 @@ async fn memory_pressure_rejects_new_sockets_and_reports_the_reason() {
     let refused = get(&server, "/v1/ws", UPGRADE).await;
     assert!(refused.starts_with("http/1.1 503 ") && refused.contains("retry-after: "), "{refused}");
     let ready = server.node.health.ready();
-    assert!(!ready.ok && ready.wrong[0].contains("of 1 MiB are in use: rejecting new connections"), "{ready:?}");
+    assert!(!ready.ok && ready.failing[0].contains("of 1 MiB are in use: rejecting new connections"), "{ready:?}");
     assert!(server.node.health.live().ok, "memory pressure must not fail liveness");
     assert!(get(&server, "/v1/rooms", "").await.starts_with("http/1.1 401 "), "other requests are answered");
     let (reply_tx, reply_rx) = tokio::sync::oneshot::channel();
     server.node.node.submit([actors::Submission {
         user: UserId::default(),
         header: schema::client::RequestHeader { id: 0, room: RoomId(Uuid::now_v7()), cmid: Cmid(Uuid::now_v7()), after: 0, prev: None },
-        act: RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() },
+        command: RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() },
         destination: actors::Destination::Caller(reply_tx),
     }]);
     let refusal = reply_rx.await.unwrap().unwrap_err();

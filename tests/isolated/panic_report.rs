@@ -15,7 +15,7 @@ async fn panic_is_reported_with_its_location_and_connection() {
     let collector = MockCollector::start();
     logs::start(&Log { sentry_dsn: collector.dsn(), ..Log::default() }).unwrap();
     let server = TestServer::new().await;
-    let context = LogContext::Connection(ConnectionId { lot: 3, generation: 2, index: 17 });
+    let context = LogContext::Connection(ConnectionId { worker: 3, generation: 2, index: 17 });
     let work = context.scope(async { panic!("panic injected by the test") });
     assert!(tokio::spawn(work).await.unwrap_err().is_panic());
     let event = collector.event();

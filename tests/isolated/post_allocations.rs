@@ -28,7 +28,7 @@ async fn create_room(server: &TestServer, owner: UserId, member: UserId) -> Room
     let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
     let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![member] };
     let (reply_tx, reply_rx) = oneshot::channel();
-    server.node.node.submit([Submission { user: owner, header, act: create, destination: Destination::Caller(reply_tx) }]);
+    server.node.node.submit([Submission { user: owner, header, command: create, destination: Destination::Caller(reply_tx) }]);
     reply_rx.await.unwrap().unwrap();
     room
 }

@@ -24,7 +24,7 @@ const ROOM_SIZE: usize = 40;
 /// A survivor runs for the first time and is then stopped for the second, which is well below the failure detector's timeout.
 const DUTY_CYCLE: [(Signal, Duration); 2] = [(Signal::CONT, Duration::from_millis(15)), (Signal::STOP, Duration::from_millis(85))];
 /// Released SDKs with several addresses abandon an attempt after this time, and later after up to four times as long.
-const PATIENCE: Duration = Duration::from_secs(3);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Only ends a test that would hang.
 const HANG: Duration = Duration::from_secs(300);
 const MESSAGES_PER_POST: usize = 3;
@@ -64,7 +64,7 @@ async fn attempt(target: Target, user: &TestUser, resume: Vec<Resume>) -> Result
 async fn connect(target: Target, user: &TestUser, resume: Vec<Resume>) -> (Socket, Ready) {
     let mut failures = 0;
     loop {
-        match timeout(PATIENCE * (1 + failures / 3).min(4), attempt(target, user, resume.clone())).await.unwrap_or(Err(None)) {
+        match timeout(CLIENT_TIMEOUT * (1 + failures / 3).min(4), attempt(target, user, resume.clone())).await.unwrap_or(Err(None)) {
             Ok(connected) => return connected,
             Err(delay_ms) => sleep(Duration::from_millis(delay_ms.unwrap_or(1_000).into())).await, // poll
         }

@@ -156,7 +156,7 @@ async fn post_loop(client: Arc<Client>, n: usize, rooms: Vec<RoomId>, shared: Ar
         }
         for (is_post, response) in in_flight {
             let outcome = response.await.unwrap();
-            if let loadtest::client::Outcome::Landed { seq: Some(seq) } = outcome {
+            if let loadtest::client::Outcome::Committed { seq: Some(seq) } = outcome {
                 shared.acks.send_modify(|acks| *acks += 1);
                 last_post = if is_post { Some((room, seq)) } else { last_post };
             }

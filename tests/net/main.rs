@@ -38,8 +38,8 @@ fn main() -> ExitCode {
         cases::ALL.iter().for_each(|case| println!("{:<14} {}{}", case.name, case.description, if case.small { " (small)" } else { "" }));
         return ExitCode::SUCCESS;
     }
-    if let Err(why) = net::check_prerequisites() {
-        println!("{why}");
+    if let Err(reason) = net::check_prerequisites() {
+        println!("{reason}");
         return ExitCode::from(EXIT_UNSUPPORTED);
     }
     process::raise_open_files();
@@ -56,7 +56,7 @@ fn run_and_report(case: &'static Case) -> bool {
     let took_s = started.elapsed().as_secs_f64();
     match &result {
         Ok(summary) => println!("{}: {} ... ok in {took_s:.1} s: {summary}", case.name, case.description),
-        Err(why) => println!("{}: {} ... FAILED in {took_s:.1} s: {why:#}", case.name, case.description),
+        Err(reason) => println!("{}: {} ... FAILED in {took_s:.1} s: {reason:#}", case.name, case.description),
     }
     result.is_ok()
 }
@@ -100,7 +100,7 @@ async fn run_load(case: &Case, scenario: &Scenario, cluster: &Arc<LocalCluster>,
         addresses,
         nodes: cluster.nodes(),
         group: Some(cluster.clone()),
-        hiring: WorkerOptions { workers: 1, kind: WorkerKind::Thread, guests: None },
+        workers: WorkerOptions { workers: 1, kind: WorkerKind::Thread, remote: None },
         history: Some(folder.join("history")),
         converge: Duration::from_secs(60),
         ..Options::new("net", first)
@@ -124,7 +124,7 @@ fn check_report(report: &RunReport) -> Result<String> {
     if let Some(fault) = report.faults.iter().find(|fault| fault.until_s.is_none()) {
         bail!("{} was not healed", fault.name);
     }
-    ensure!(integrity.asked > 100 && integrity.acked == integrity.asked && integrity.unknown == 0, "{integrity:#?}");
+    ensure!(integrity.submitted > 100 && integrity.acked == integrity.submitted && integrity.unknown == 0, "{integrity:#?}");
     let healed: Vec<_> = report.faults.iter().map(|fault| format!("{:.1}", fault.until_s.unwrap_or_default() - fault.at_s)).collect();
     Ok(format!("{} acknowledged, {} deliveries, recovered after {} s", integrity.acked, integrity.delivered, healed.join(", ")))
 }

@@ -96,7 +96,7 @@ impl Traffic {
     }
 
     fn record(&self, post: Post, outcome: Outcome) -> Result<()> {
-        let Outcome::Landed { seq: Some(seq) } = outcome else { bail!("a post through node {} ended as {outcome:?}", post.node) };
+        let Outcome::Committed { seq: Some(seq) } = outcome else { bail!("a post through node {} ended as {outcome:?}", post.node) };
         self.acknowledged.borrow_mut().push((post, seq));
         Ok(())
     }
@@ -113,7 +113,7 @@ impl Traffic {
     /// Checks the history through each of the `ready` nodes, and what the clients received. Returns the number of acknowledged posts.
     pub async fn verify(&self, ready: &[usize], unconfirmed: Unconfirmed) -> Result<usize> {
         for (post, mut outcome) in unconfirmed {
-            if let Ok(outcome @ Outcome::Landed { .. }) = outcome.try_recv() {
+            if let Ok(outcome @ Outcome::Committed { .. }) = outcome.try_recv() {
                 self.record(post, outcome)?;
             }
         }

@@ -160,7 +160,7 @@ async fn a_link_change_during_start_up_does_not_wait_for_the_periodic_reload() {
     let cluster = ClusterContext { ring, peers: peers.clone() };
     let node = Node::start_in_cluster(cluster, config, store.clone(), store, Vec::new()).await.unwrap();
     let auth = auth_after_gap(&node, 0).await;
-    peers.gone(SenderInfo { node: NodeId(1), lane: Lane::Chat, session: 1 });
+    peers.on_disconnected(SenderInfo { node: NodeId(1), lane: Lane::Chat, session: 1 });
     assert_eq!(*node.link_changes().borrow(), 1);
 
     let mut revalidations = node.revalidations();

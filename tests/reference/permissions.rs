@@ -127,7 +127,7 @@ fn every_restriction() -> Vec<Restrictions> {
 }
 
 /// What no sanction or block may take away: reading, and withdrawing your own content or membership.
-fn is_inalienable(action: Action) -> bool {
+fn is_always_allowed(action: Action) -> bool {
     use Action::*;
     let reads = matches!(action, Read | Export | Report | ReviewModeration | BrowseChannels | ListAllChannels | ManageInvites);
     reads
@@ -147,7 +147,7 @@ fn check_invariants(principal: Principal, action: Action, facts: &Facts) {
     let unrestricted = decide(principal, action, &Facts { restrictions: Restrictions::default(), ..*facts });
     let require = |holds: bool, rule: &str| assert!(holds, "{rule}: {principal:?} {action:?} {facts:?} gives {decision:?}");
     require(unrestricted.is_ok() || decision == unrestricted, "a restriction grants and reveals nothing");
-    require(!is_inalienable(action) || decision == unrestricted, "no restriction stops reading or withdrawing");
+    require(!is_always_allowed(action) || decision == unrestricted, "no restriction stops reading or withdrawing");
     require(!(target_banned && matches!(action, Action::Invite { .. })) || decision.is_err(), "nobody adds a banned user");
     let can_be_opened = matches!(facts.room.kind, Some(RoomKind::Group | RoomKind::Channel));
     require(action != Action::SetAccess || can_be_opened || decision.is_err(), "only groups and channels have viewers");
@@ -162,7 +162,7 @@ fn check_invariants(principal: Principal, action: Action, facts: &Facts) {
     }
     let may_enter = matches!(action, Action::Join | Action::View) && sanction != Some(SanctionKind::Ban);
     require(
-        sanction.or(block.map(|_| SanctionKind::Timeout)).is_none() || is_inalienable(action) || may_enter || decision.is_err(),
+        sanction.or(block.map(|_| SanctionKind::Timeout)).is_none() || is_always_allowed(action) || may_enter || decision.is_err(),
         "a sanction or block holds",
     );
     let is_outsider = facts.room.role.is_none() && facts.room.workspace.is_none_or(|workspace| workspace.role.is_none());

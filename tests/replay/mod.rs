@@ -68,7 +68,7 @@ async fn all_clients_see_the_same_conversation_across_a_kill() {
         ticks.tick().await;
     }
     for response in responses {
-        assert!(matches!(response.await.unwrap(), Outcome::Landed { seq: Some(_) }));
+        assert!(matches!(response.await.unwrap(), Outcome::Committed { seq: Some(_) }));
     }
     let head = before + conversation.len() as u64;
     let mut chains = Vec::new();

@@ -9,8 +9,8 @@ use loadtest::process::{self, LaunchOptions, Process};
 
 /// `limits` are shell commands.
 async fn start(folder: &Path, limits: &str) -> (Process, SocketAddr) {
-    let within = ["sh", "-c", &format!("{limits} && exec \"$@\""), "sh"].map(str::to_owned).into();
-    let launch = LaunchOptions { within, ..LaunchOptions::free().unwrap() };
+    let command_prefix = ["sh", "-c", &format!("{limits} && exec \"$@\""), "sh"].map(str::to_owned).into();
+    let launch = LaunchOptions { command_prefix, ..LaunchOptions::free().unwrap() };
     let admin = launch.admin;
     (Process::start_at(Path::new(env!("CARGO_BIN_EXE_hubbub")), folder, &process::unbounded_keys(), launch).await.unwrap(), admin)
 }

@@ -157,7 +157,7 @@ async fn post_loop(client: Arc<Client>, n: usize, rooms: Vec<RoomId>, stop: Arc<
             in_flight.push(client.submit(rooms[iteration % rooms.len()], command).await.unwrap());
         }
         for response in in_flight {
-            if let Outcome::Landed { seq: Some(_) } = response.await.unwrap() {
+            if let Outcome::Committed { seq: Some(_) } = response.await.unwrap() {
                 acks.send_modify(|acks| *acks += 1);
             }
         }

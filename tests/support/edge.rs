@@ -94,7 +94,7 @@ fn state(room: RoomId, head: u64) -> RoomState {
 }
 
 fn is_bookkeeping(event: &WorkerEvent) -> bool {
-    matches!(event, WorkerEvent::Left { .. } | WorkerEvent::Viewer(ViewerEvent::Count { .. }))
+    matches!(event, WorkerEvent::Unsubscribed { .. } | WorkerEvent::Viewer(ViewerEvent::Count { .. }))
 }
 
 impl TestEdge {
@@ -186,7 +186,7 @@ impl TestEdge {
     }
 
     pub fn complete_sync(&self, connection: ConnectionId, user: UserId) {
-        self.send_command(WorkerCommand::Greet { connection, user, events: vec![ready(user)] });
+        self.send_command(WorkerCommand::InitialSync { connection, user, events: vec![ready(user)] });
     }
 
     /// Connects a client, subscribes it to `rooms` and completes its initial sync.

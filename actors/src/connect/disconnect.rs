@@ -87,7 +87,7 @@ mod tests {
     const AFTER_MS: u64 = 3_600_000;
 
     fn connection(index: u32) -> ConnectionId {
-        ConnectionId { lot: 0, generation: 0, index }
+        ConnectionId { worker: 0, generation: 0, index }
     }
 
     async fn connect(node: &Node, index: u32) {

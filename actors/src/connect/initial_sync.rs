@@ -66,7 +66,7 @@ pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> R
         ctx.subscribers.deferred.lock().cancel(connection);
         Refusal { retry_after_ms: refusal.code.is_temporary().then_some(RETRY_NODE_MS), ..refusal }
     })?;
-    ctx.subscribers.worker_queue(connection).push(WorkerCommand::Greet { connection, user, events: sync.events });
+    ctx.subscribers.worker_queue(connection).push(WorkerCommand::InitialSync { connection, user, events: sync.events });
     if !sync.deferred.is_empty() {
         deferred::defer(ctx, connection, WaitingConnection { user, rooms: sync.deferred, budget: Arc::default() });
     }
@@ -324,19 +324,19 @@ fn schedule_late_detach(ctx: &Arc<Connector>, user: UserId, connection: Connecti
 async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
     // Without the store, confirmations queue up behind one another's timeouts.
     tokio::time::timeout(ATTACH_TIMEOUT, ctx.sessions.confirm_ownership(user)).await.map_err(|_| ErrorCode::Unavailable)??;
-    ctx.sessions.homes.wait_for_handover(ctx.router.session_slot(user)).await;
+    ctx.sessions.ownership.wait_for_handover(ctx.router.session_slot(user)).await;
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
     let _reading = ctx.sessions.start_reading(user);
     let grant = ctx.router.session_grant(user);
-    let generation = ctx.sessions.asleep.generation_for(user);
+    let generation = ctx.sessions.snapshots.generation_for(user);
     let snapshot = ctx.sessions.cached_snapshot(user);
     let loaded = load(&ctx.sessions, user, snapshot).await.map_err(code_of)?;
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
-    let chosen = loaded.personal.chosen;
+    let chosen = loaded.user_state.chosen_status;
     let core = Core::new(user, 0, loaded);
     let rooms = core.rooms();
     // The rooms determine who may see the user's presence, so they are set before the status.
@@ -393,7 +393,7 @@ async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>
 
 /// Released clients try the addresses in the order given. Each connection gets another rotation, so that they do not all choose one node.
 fn node_addresses(nodes: &[String], connection: ConnectionId) -> Vec<String> {
-    let offset = connection.index as usize + usize::from(connection.lot) + usize::from(connection.generation);
+    let offset = connection.index as usize + usize::from(connection.worker) + usize::from(connection.generation);
     let mut nodes = nodes.to_vec();
     let first = offset.checked_rem(nodes.len()).unwrap_or(0);
     nodes.rotate_left(first);

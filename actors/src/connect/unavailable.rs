@@ -116,7 +116,7 @@ pub(super) fn unverified(room: RoomId) -> (SessionRoom, View) {
         room,
         role: Role::Member,
         since: 0,
-        mark: ReadMarker::default(),
+        marker: ReadMarker::default(),
         unread_from: None,
         mentions: Vec::new(),
         draft: String::new(),

@@ -17,7 +17,7 @@ use super::Delivery;
 use super::subscribers::{Fetch, Scope};
 
 /// Only a worker that has stopped takes this long.
-const INQUIRY_TIMEOUT: Duration = Duration::from_secs(30);
+const ROOMS_QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Delivery {
     pub(crate) fn start_fetch(&self, user: UserId, connection: ConnectionId, scope: Scope) -> Fetch {
@@ -66,8 +66,8 @@ impl Delivery {
             for entry in rooms.iter().filter(|entry| self.subscribers.head(entry.room).is_some_and(|head| head < entry.since)) {
                 self.unless_deferred(connection, entry.room, self.subscribers.catch_up(&self.reader, entry.room, entry.since)).await?;
             }
-            let inquiry = tokio::time::timeout(INQUIRY_TIMEOUT, self.subscribers.worker_queue(connection).subscriptions(connection));
-            let answer = inquiry.await.map_err(|_| store::Error::Unknown("the I/O worker did not respond".into()))?;
+            let query = tokio::time::timeout(ROOMS_QUERY_TIMEOUT, self.subscribers.worker_queue(connection).subscriptions(connection));
+            let answer = query.await.map_err(|_| store::Error::Unknown("the I/O worker did not respond".into()))?;
             let Some(subscribed) = answer.map(HashSet::from_iter) else { return Ok(None) };
             for entry in rooms.iter().filter(|entry| !HashSet::contains(&subscribed, &entry.room)) {
                 self.add_room(user, entry, connection).await?;

@@ -9,7 +9,7 @@ use schema::{RoomId, ServerEvent, UserId};
 
 use super::worker_queue::EncodedEvent;
 
-const MARKS_PER_FRAME: usize = 200;
+const MARKERS_PER_FRAME: usize = 200;
 
 #[derive(Debug)]
 pub struct RoutedReceipts {
@@ -55,7 +55,7 @@ impl RoutedReceipts {
             (None, Some(Some(messages))) => {
                 let is_concerned = |receipt: &&ReceiptAdvance| messages.iter().any(|message| receipt.covers(message) != (false, false));
                 let marks: Vec<ReadMark> = self.receipts.iter().filter(is_concerned).map(ReceiptAdvance::mark).collect();
-                marks.chunks(MARKS_PER_FRAME).map(|marks| read_frame(self.room, marks.to_vec())).collect()
+                marks.chunks(MARKERS_PER_FRAME).map(|marks| read_frame(self.room, marks.to_vec())).collect()
             }
             _ => Vec::new(),
         }

@@ -44,10 +44,10 @@ impl Delivery {
         loop {
             let response = match self.reader.owner(request.room) {
                 None => self.serve_rpc(request.clone(), self.ring.version()).await,
-                Some(owner) if !self.peers.reachable_nodes().contains(&owner) => PeerResponse::Elsewhere,
+                Some(owner) if !self.peers.reachable_nodes().contains(&owner) => PeerResponse::NotOwner,
                 Some(owner) => self.peers.rpc_with_timeout(owner, &PeerRequest::Rpc { request: request.clone() }, TIMEOUT).await?,
             };
-            if !matches!(response, PeerResponse::Elsewhere) {
+            if !matches!(response, PeerResponse::NotOwner) {
                 return Some(response);
             }
             tokio::time::sleep(REROUTE_DELAY).await;
@@ -57,7 +57,7 @@ impl Delivery {
     /// `table` is the version of the slot table that the sender routed by.
     pub async fn serve_rpc(&self, request: RoomRpc, table: u64) -> PeerResponse {
         if !self.reader.wait_until_served(self.reader.slot(request.room), table, TAKEOVER_WAIT).await {
-            return PeerResponse::Elsewhere;
+            return PeerResponse::NotOwner;
         }
         let failed = |code| PeerResponse::RpcFailed { refusal: Refusal::new(0, code) };
         // Read before the look-up, so that a handler cannot be added unseen between the two.
@@ -65,7 +65,7 @@ impl Delivery {
         // A separate task, so that a caller's timeout cannot cancel the handler halfway.
         let task = match self.rpc_handlers.by_service.read().get(request.service.as_str()) {
             Some(handler) => tokio::spawn(handler(request)),
-            None if is_pending => return PeerResponse::Elsewhere,
+            None if is_pending => return PeerResponse::NotOwner,
             None => return failed(ErrorCode::NotFound),
         };
         match task.await {

@@ -12,8 +12,9 @@ use crate::error::Refused;
 
 /// One error for every cause, so that it does not reveal whether the room exists.
 const FORBIDDEN: Refused =
-    Refused { code: ErrorCode::Forbidden, why: "signal dropped: you are not a member of this room, or may not post in it" };
-const QUEUE_FULL: Refused = Refused { code: ErrorCode::Busy, why: "signal dropped: too many of your signals wait for a permission check" };
+    Refused { code: ErrorCode::Forbidden, reason: "signal dropped: you are not a member of this room, or may not post in it" };
+const QUEUE_FULL: Refused =
+    Refused { code: ErrorCode::Busy, reason: "signal dropped: too many of your signals wait for a permission check" };
 
 impl Delivery {
     pub(crate) fn typing(self: &Arc<Self>, room: RoomId, user: UserId, on: bool) {
@@ -25,8 +26,8 @@ impl Delivery {
     }
 
     /// A signal has no request ID, so the error has the ID 0.
-    pub(crate) fn refuse_signal(&self, from: ConnectionId, why: Refused) {
-        self.subscribers.send(from, ServerEvent::Error(why.refusal(0)));
+    pub(crate) fn refuse_signal(&self, from: ConnectionId, reason: Refused) {
+        self.subscribers.send(from, ServerEvent::Error(reason.refusal(0)));
     }
 
     fn handle_in_order(self: &Arc<Self>, room: RoomId, user: UserId, ephemeral: Ephemeral) {

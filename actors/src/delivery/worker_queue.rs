@@ -140,12 +140,12 @@ pub enum WorkerCommand {
         room: RoomId,
     },
     /// Unsubscribes the connection from the room.
-    Part {
+    Leave {
         connection: ConnectionId,
         room: RoomId,
     },
     /// The initial sync: `ready` and the missed events. Whatever the worker has buffered since the connection's first `Join` follows it.
-    Greet {
+    InitialSync {
         connection: ConnectionId,
         user: UserId,
         events: Vec<EncodedEvent>,
@@ -184,12 +184,12 @@ pub enum WorkerCommand {
         code: CloseCode,
     },
     /// Events of the room were missed and cannot be replayed. Its connections are closed, so that they reconnect and resume.
-    Lose {
+    CloseSubscribers {
         room: RoomId,
         code: CloseCode,
     },
     /// Closes the connections with the largest outboxes until `bytes` are freed. Sent under memory pressure.
-    Slowest {
+    CloseSlowest {
         bytes: u64,
     },
     Drain(Drain),
@@ -247,11 +247,11 @@ pub enum ViewerCommand {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Drain {
     /// Time until the last connection is closed, even if it has requests in flight.
-    pub within_ms: u32,
+    pub timeout_ms: u32,
     pub spread_ms: u32,
     /// If true, other nodes own the rooms: each connection stays until its turn within `spread_ms` and then reconnects at once. If false,
     /// service has stopped: all connections close now, and each reconnects after its own delay within `spread_ms`.
-    pub in_turn: bool,
+    pub is_staggered: bool,
 }
 
 impl WorkerCommand {
@@ -259,7 +259,7 @@ impl WorkerCommand {
     fn weight(&self) -> usize {
         const ENTRY: usize = 64;
         match self {
-            Self::Greet { events, .. } | Self::Batch { events, .. } => {
+            Self::InitialSync { events, .. } | Self::Batch { events, .. } => {
                 ENTRY + events.iter().map(|event| event.events().len().max(1) * 256).sum::<usize>()
             }
             Self::Send { .. } | Self::Page { .. } | Self::Ephemeral { .. } | Self::Receipts(_) => ENTRY + 256,
@@ -272,7 +272,7 @@ impl WorkerCommand {
 #[derive(Clone)]
 pub struct WorkerQueue {
     /// The index of the I/O worker.
-    pub lot: u16,
+    pub worker: u16,
     inbox: Arc<Inbox>,
     wake: Arc<dyn Fn() + Send + Sync>,
 }
@@ -284,15 +284,15 @@ struct Inbox {
     /// By slab index, so that a later connection replaces the entry of a closed one.
     snapshot_viewers: Mutex<FastMap<u32, SnapshotViewer>>,
     /// `None` until the worker first takes them. A worker that was written for an earlier release never does.
-    inquiries: Mutex<Option<Vec<Inquiry>>>,
+    rooms_queries: Mutex<Option<Vec<RoomsQuery>>>,
 }
 
 /// Asks an I/O worker to which rooms a connection is subscribed as a member. [`WorkerCommand`] is released, so it cannot carry this.
 #[derive(Debug)]
-pub struct Inquiry {
+pub struct RoomsQuery {
     pub connection: ConnectionId,
     /// Dropped if the connection has closed.
-    pub answer: oneshot::Sender<Vec<RoomId>>,
+    pub response: oneshot::Sender<Vec<RoomId>>,
 }
 
 /// A connection of level 5 that has sent `subscribe`. The released request types cannot carry its level and user to the actors.
@@ -320,9 +320,9 @@ impl WorkerQueue {
             bytes_max,
             delay_ms: AtomicU32::new(0),
             snapshot_viewers: Mutex::default(),
-            inquiries: Mutex::default(),
+            rooms_queries: Mutex::default(),
         };
-        Self { lot: worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
+        Self { worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
     }
 
     /// Queues a command. Over the limit, ephemeral events and durable batches are dropped. After a dropped batch `take` returns true, and
@@ -373,11 +373,11 @@ impl WorkerQueue {
     /// The connection's rooms once the commands queued so far have run. `None` if it has closed. A worker that answers no inquiries
     /// counts as having none, because a repeated `Join` is harmless.
     pub async fn subscriptions(&self, connection: ConnectionId) -> Option<Vec<RoomId>> {
-        let (answer, rooms) = oneshot::channel();
-        let is_first = match &mut *self.inbox.inquiries.lock() {
-            Some(inquiries) => {
-                inquiries.push(Inquiry { connection, answer });
-                inquiries.len() == 1
+        let (response, rooms) = oneshot::channel();
+        let is_first = match &mut *self.inbox.rooms_queries.lock() {
+            Some(queries) => {
+                queries.push(RoomsQuery { connection, response });
+                queries.len() == 1
             }
             None => return Some(Vec::new()),
         };
@@ -388,8 +388,8 @@ impl WorkerQueue {
     }
 
     /// The worker must call this before it takes the commands, and answer after it has run them.
-    pub fn take_inquiries(&self) -> Vec<Inquiry> {
-        self.inbox.inquiries.lock().replace(Vec::new()).unwrap_or_default()
+    pub fn take_rooms_queries(&self) -> Vec<RoomsQuery> {
+        self.inbox.rooms_queries.lock().replace(Vec::new()).unwrap_or_default()
     }
 
     /// The worker must call this before it passes on the connection's `subscribe`.
@@ -417,6 +417,6 @@ impl WorkerQueue {
 
 impl fmt::Debug for WorkerQueue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "WorkerQueue({})", self.lot)
+        write!(f, "WorkerQueue({})", self.worker)
     }
 }

@@ -65,7 +65,7 @@ impl Reader {
 
     /// Like `report_damage`, for a read of events up to `to`. A read beyond the head fails in an intact room too.
     pub(super) async fn report_failed_read(&self, room: RoomId, to: u64, error: &Error) {
-        if matches!(error, Error::Corrupt(_)) && self.head(room, Confirmation::Lately).await.is_ok_and(|head| to <= head) {
+        if matches!(error, Error::Corrupt(_)) && self.head(room, Confirmation::Recent).await.is_ok_and(|head| to <= head) {
             self.report_damage(room, error);
         }
     }

@@ -72,7 +72,7 @@ impl Reader {
     }
 
     /// A deletion for each message in `from..=to` that lies below the floor, so that a client that does not know floors drops its copy.
-    pub(super) async fn floor_marks(&self, floor: RoomFloor, from: u64, to: u64) -> Result<Vec<Event>, Error> {
+    pub(super) async fn floor_deletions(&self, floor: RoomFloor, from: u64, to: u64) -> Result<Vec<Event>, Error> {
         let RoomFloor { room, seq, at, ordinal, .. } = floor;
         let to = to.min(floor.through);
         if from > to {

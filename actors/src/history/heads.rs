@@ -68,7 +68,7 @@ impl Reader {
         let grant = self.ring.placement(slot).grant;
         let is_served = || self.ring.is_local(slot) && self.slot_tail(slot).is_open(grant);
         let not_served = || store::Error::Unknown("this node does not serve the slot".into());
-        if !is_served() || !self.confirm_ownership(slot, Confirmation::Lately).await? {
+        if !is_served() || !self.confirm_ownership(slot, Confirmation::Recent).await? {
             return Err(not_served());
         }
         let mut unknown = BTreeSet::new();

@@ -93,7 +93,7 @@ impl Reader {
         counted: Counted,
         budget: &ScanBudget,
     ) -> Result<Result<(SessionRoom, Unread), OverBudget>, Error> {
-        if entry.mark.ordinal >= view.ordinal && entry.unread_from.is_none() && entry.mentions.is_empty() {
+        if entry.marker.ordinal >= view.ordinal && entry.unread_from.is_none() && entry.mentions.is_empty() {
             return Ok(Ok((entry.clone(), Unread::default())));
         }
         let key = (entry.room, user, counted);

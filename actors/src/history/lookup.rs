@@ -40,7 +40,7 @@ impl Reader {
     pub(crate) async fn memberships_as_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         // A replaced owner receives no notifications, and may not know that it was replaced.
         if self.session_owner(user) != self.ring.node()
-            || !self.confirm_ownership(self.session_slot(user), Confirmation::Lately).await.ok()?
+            || !self.confirm_ownership(self.session_slot(user), Confirmation::Recent).await.ok()?
         {
             return None;
         }

@@ -48,7 +48,7 @@ impl Default for MentionCache {
 impl Reader {
     /// Returns `session_room` with the mentions as of `view`, or unchanged if the lookup fails: a badge must not prevent connecting.
     pub(crate) async fn with_mentions(&self, user: UserId, session_room: SessionRoom, view: &View) -> SessionRoom {
-        if session_room.mentions.is_empty() && session_room.mark.ordinal >= view.ordinal {
+        if session_room.mentions.is_empty() && session_room.marker.ordinal >= view.ordinal {
             return session_room;
         }
         self.look_up_mentions(user, &session_room, view).await.unwrap_or(session_room)
@@ -66,13 +66,13 @@ impl Reader {
 
     async fn unread(&self, user: UserId, session_room: &SessionRoom, head: u64) -> Result<SessionRoom, Error> {
         let (latest, expired) = self.latest_mention(session_room.room, head).await?;
-        let session_room = SessionRoom { mark: skip_expired(session_room.mark, &expired, head), ..session_room.clone() };
+        let session_room = SessionRoom { marker: skip_expired(session_room.marker, &expired, head), ..session_room.clone() };
         Ok(SessionRoom { mentions: self.unread_mentions(user, &session_room, head, latest).await?, ..session_room })
     }
 
     async fn unread_mentions(&self, user: UserId, session_room: &SessionRoom, head: u64, latest: u64) -> Result<Vec<u64>, Error> {
         let room = session_room.room;
-        let read = session_room.mark.seq;
+        let read = session_room.marker.seq;
         if read >= head || (session_room.mentions.is_empty() && latest <= read) {
             return Ok(Vec::new());
         }

@@ -29,7 +29,7 @@ pub(super) const NO_MESSAGES: Range<u64> = 0..0;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Confirmation {
     /// Within `CONFIRMATION_TTL`. Sufficient for reads.
-    Lately,
+    Recent,
     /// After the request arrived. Required for final responses, which clients do not retry.
     Now,
 }
@@ -38,7 +38,7 @@ impl Confirmation {
     /// Returns the time after which a confirmation must have been requested, or `None` if any will do.
     fn since(self) -> Option<Instant> {
         match self {
-            Self::Lately => Instant::now().checked_sub(CONFIRMATION_TTL),
+            Self::Recent => Instant::now().checked_sub(CONFIRMATION_TTL),
             Self::Now => Some(Instant::now()),
         }
     }
@@ -114,17 +114,17 @@ impl Reader {
     /// Returns the room's applied events above the watermark, from its owner. Fails with `Unknown` if the owner is unavailable.
     /// A busy room can have over 100,000 of them, so prefer [`Self::tail_outline`].
     pub async fn tail(&self, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
-        Ok(self.fetch_excerpt(room, Confirmation::Lately, ALL_MESSAGES).await?.tail)
+        Ok(self.fetch_excerpt(room, Confirmation::Recent, ALL_MESSAGES).await?.tail)
     }
 
     /// Like `tail`, but may omit plain messages (those without mentions) other than the first and the last event.
     pub async fn tail_outline(&self, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
-        Ok(self.fetch_tail(room, Confirmation::Lately).await?.tail)
+        Ok(self.fetch_tail(room, Confirmation::Recent).await?.tail)
     }
 
     /// The outline, and the tail's events in `from..=to`.
     pub(super) async fn tail_excerpt(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
-        Ok(self.fetch_excerpt(room, Confirmation::Lately, from..to.saturating_add(1)).await?.tail)
+        Ok(self.fetch_excerpt(room, Confirmation::Recent, from..to.saturating_add(1)).await?.tail)
     }
 
     /// Fetches the tail's outline.
@@ -180,7 +180,7 @@ impl Reader {
     ) -> Result<Option<JoinPoint>, store::Error> {
         let fetched = match self.prefetched_through(room, last_removal).filter(|_| self.owner(room).is_some()) {
             Some(tail) => FetchedTail { tail: tail.events.clone(), source: TailSource::Remote { broadcast_head: Some(tail.head) } },
-            None => self.fetch_tail(room, Confirmation::Lately).await?,
+            None => self.fetch_tail(room, Confirmation::Recent).await?,
         };
         let membership = last_membership(user, &fetched.tail);
         let is_known = is_member && membership.is_none();
@@ -217,7 +217,7 @@ impl Reader {
     pub(crate) async fn ensure_ownership_confirmed(&self, slot: SlotId) -> Result<bool, store::Error> {
         let arrived = Instant::now();
         let is_confirmed = || self.is_ownership_confirmed_for(slot, arrived);
-        Ok(is_confirmed() || self.is_caught_up(slot) && self.confirm_ownership(slot, Confirmation::Lately).await? && is_confirmed())
+        Ok(is_confirmed() || self.is_caught_up(slot) && self.confirm_ownership(slot, Confirmation::Recent).await? && is_confirmed())
     }
 
     /// Asks the store whether this node still owns a slot, which may have been reassigned while the node was partitioned or paused. If so,

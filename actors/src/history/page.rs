@@ -113,7 +113,7 @@ impl Reader {
             let has_erased = events.iter().any(|event| event.body == EventBody::Erased);
             let floor = if has_erased { self.floor(room).await? } else { RoomFloor::default() };
             page.marks = self.annotations(room, page.from.max(floor.through + 1), page.to, &tail).await?;
-            page.marks.extend(self.floor_marks(floor, page.from, page.to).await?);
+            page.marks.extend(self.floor_deletions(floor, page.from, page.to).await?);
             page.marks.sort_by_key(|mark| mark.seq);
             page.events = match is_current_only {
                 true => Box::pin(self.current_versions(events, &page.marks, &tail)).await?,

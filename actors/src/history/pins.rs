@@ -13,7 +13,7 @@ use super::{LatestEdits, Reader};
 #[derive(Debug, Default)]
 pub struct Pinned {
     pub events: Vec<Event>,
-    pub marks: Vec<Event>,
+    pub annotations: Vec<Event>,
     /// The `after` value for the next page, or `None` on the last page.
     pub next: Option<u64>,
 }
@@ -28,11 +28,11 @@ impl Reader {
             let events = self.events(room, target, target).await?;
             for event in events.iter().filter(|event| matches!(event.body, EventBody::Message(_))) {
                 found.events.push((**event).clone());
-                found.marks.extend(self.annotations(room, target, target, &tail).await?);
+                found.annotations.extend(self.annotations(room, target, target, &tail).await?);
             }
         }
         if !self.keeps_edit_history() {
-            LatestEdits::among(&found.marks).apply(&mut found.events);
+            LatestEdits::among(&found.annotations).apply(&mut found.events);
         }
         Ok(found)
     }

@@ -124,8 +124,8 @@ impl Reader {
             let others = waiting.iter().map(|(user, _)| *user).collect();
             self.peers.tail_users.lock().on_request(node);
             let response = self.peers.rpc(node, &PeerRequest::Memberships { user, others }).await;
-            let Some(PeerResponse::Memberships { changes, served, others, named }) = response else { continue };
-            if let Some((table, users)) = named.filter(|_| self.peers.ledger(node, |ledger, _| ledger.is_receiving())) {
+            let Some(PeerResponse::Memberships { changes, served, others, changed_users }) = response else { continue };
+            if let Some((table, users)) = changed_users.filter(|_| self.peers.ledger(node, |ledger, _| ledger.is_receiving())) {
                 self.peers.tail_users.lock().on_response(node, table, users);
             }
             let served = served.map(SlotSet);

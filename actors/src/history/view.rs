@@ -56,7 +56,7 @@ impl Reader {
 
     /// Like `view`, but cached per head. If a remote owner has the view in memory, it is fetched from there instead of the store.
     pub(crate) async fn cached_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        let fetched = self.fetch_tail(room, Confirmation::Lately).await?;
+        let fetched = self.fetch_tail(room, Confirmation::Recent).await?;
         let head = match fetched.source {
             // The head has to be read anyway, and the summary comes with it.
             TailSource::Remote { broadcast_head: None } if fetched.tail.is_empty() => match boxed(self.head_and_summary(room)).await? {
@@ -155,8 +155,8 @@ pub fn room_state(user: UserId, session_room: &SessionRoom, view: &View) -> Room
         head: view.head,
         ordinal: view.ordinal,
         at: view.at,
-        read_seq: session_room.mark.seq.min(view.head),
-        read_ordinal: session_room.mark.ordinal.min(view.ordinal),
+        read_seq: session_room.marker.seq.min(view.head),
+        read_ordinal: session_room.marker.ordinal.min(view.ordinal),
         unread: None,
         unread_from: session_room.unread_from,
         mentions: session_room.mentions.clone(),

@@ -20,7 +20,7 @@ pub enum SlotMessage {
     /// The result of a takeover step: a watermark read, a fence or a journal read.
     Step { activation: u16, input: Box<Input> },
     /// The result of the append in flight, with its reservation in the tail budget.
-    Appended { activation: u16, answer: Result<Appended, Error>, reserved: Reservation },
+    Appended { activation: u16, result: Result<Appended, Error>, reserved: Reservation },
     /// A room's admitted events, to be appended to the journal. Only the slot's [`Submitter`] sends it, and counts those in the mailbox.
     Submit {
         activation: u16,
@@ -38,10 +38,10 @@ pub enum SlotMessage {
     /// Starts the next activation, unless a table change has already replaced `activation`.
     Restart { activation: u16 },
     /// From `remote::apply_table`: the table may have a new owner or grant for the slot. `before` is the previous owner.
-    Placed { before: NodeId },
+    PlacementChanged { previous_owner: NodeId },
     /// Responds once the slot is served, or with the reason why it cannot be. Responds `Ok` at once if another node owns the slot, and
     /// drops the sender if the slot moves away meanwhile.
-    WhenServing(oneshot::Sender<Result<(), String>>),
+    WaitUntilServing(oneshot::Sender<Result<(), String>>),
     /// Responds with a channel that closes when all sessions of this grant have stopped.
-    WhenLeft { grant: u64, answer: oneshot::Sender<watch::Receiver<()>> },
+    WaitUntilReleased { grant: u64, answer: oneshot::Sender<watch::Receiver<()>> },
 }

@@ -30,12 +30,12 @@ pub enum QueueFull {
 
 impl From<QueueFull> for Refused {
     fn from(full: QueueFull) -> Self {
-        let why = match full {
+        let reason = match full {
             QueueFull::Room => ErrorCode::Busy.sentence(),
             QueueFull::Slot => "slot queue is full; retry later",
             QueueFull::Node => "node queue is full; retry later",
         };
-        Self { code: ErrorCode::Busy, why }
+        Self { code: ErrorCode::Busy, reason }
     }
 }
 
@@ -61,17 +61,17 @@ impl Admission {
     }
 
     pub fn try_acquire(&self, room: RoomId, slot: SlotId, bytes: usize) -> Result<Permit, QueueFull> {
-        self.try_acquire_within(self.limits, room, slot, bytes)
+        self.try_acquire_up_to(self.limits, room, slot, bytes)
     }
 
     /// Like `try_acquire`, but leaves the last quarter of the room's queue to other requests.
     pub(crate) fn try_acquire_spare(&self, room: RoomId, slot: SlotId, bytes: usize) -> Result<Permit, QueueFull> {
         let room_requests_max = self.limits.room_requests_max - self.limits.room_requests_max / 4;
         let room_bytes_max = self.limits.room_bytes_max - self.limits.room_bytes_max / 4;
-        self.try_acquire_within(AdmissionLimits { room_requests_max, room_bytes_max, ..self.limits }, room, slot, bytes)
+        self.try_acquire_up_to(AdmissionLimits { room_requests_max, room_bytes_max, ..self.limits }, room, slot, bytes)
     }
 
-    fn try_acquire_within(&self, limits: AdmissionLimits, room: RoomId, slot: SlotId, bytes: usize) -> Result<Permit, QueueFull> {
+    fn try_acquire_up_to(&self, limits: AdmissionLimits, room: RoomId, slot: SlotId, bytes: usize) -> Result<Permit, QueueFull> {
         let AdmissionLimits { room_requests_max, room_bytes_max, slot_bytes_max, node_bytes_max } = limits;
         Ok(Permit {
             _room: self.rooms.gate(room).try_acquire(bytes, room_requests_max, room_bytes_max).ok_or(QueueFull::Room)?,

@@ -12,7 +12,7 @@ use schema::client::RoomCommand;
 
 use crate::error::Refused;
 
-pub(crate) const OVERLOADED: Refused = Refused { code: ErrorCode::Busy, why: "node is overloaded; retry after the delay" };
+pub(crate) const OVERLOADED: Refused = Refused { code: ErrorCode::Busy, reason: "node is overloaded; retry after the delay" };
 
 /// The retry delay suggested to a client after a temporary rejection.
 pub const RETRY_MS: u32 = 250;
@@ -25,7 +25,7 @@ pub(crate) fn weight(command: &RoomCommand) -> usize {
 }
 
 /// Whether overload may refuse the command. Membership changes and moderation must work during a flood.
-pub(crate) fn may_give_way(command: &RoomCommand) -> bool {
+pub(crate) fn is_sheddable(command: &RoomCommand) -> bool {
     use RoomCommand::{Edit, EditCustom, EditEncrypted, Post, PostMessage, React};
     matches!(command, Post { .. } | PostMessage(_) | Edit { .. } | EditEncrypted { .. } | EditCustom { .. } | React { on: true, .. })
 }

@@ -38,6 +38,6 @@ impl Shed {
             return Ok(());
         }
         metrics().shed(class as usize).increment(1);
-        Err(Refused { code: ErrorCode::Busy, why: "node is low on memory; retry later" })
+        Err(Refused { code: ErrorCode::Busy, reason: "node is low on memory; retry later" })
     }
 }

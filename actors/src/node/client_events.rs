@@ -121,7 +121,7 @@ impl Node {
                 let message = precondition.encode_for_peer(user, connection, &event);
                 return peers.send_change(owner, TopicChange::Request(Topic::Session(user)), message);
             }
-            let message = PeerMessage::Said { user, connection, event, beyond: is_beyond_head };
+            let message = PeerMessage::ClientEvent { user, connection, event, beyond: is_beyond_head };
             if can_wait { peers.send_soon(owner, &message) } else { peers.send(owner, &message) }
         });
     }
@@ -150,8 +150,8 @@ impl Node {
         });
     }
 
-    fn refuse(&self, connection: ConnectionId, id: u32, why: impl Into<Refused>) {
-        let refused = why.into();
+    fn refuse(&self, connection: ConnectionId, id: u32, reason: impl Into<Refused>) {
+        let refused = reason.into();
         let retry_after_ms = refused.code.is_temporary().then_some(RETRY_NODE_MS);
         self.services.subscribers.send(connection, ServerEvent::Error(Refusal { retry_after_ms, ..refused.refusal(id) }));
     }
@@ -183,7 +183,7 @@ impl Node {
                 });
             }
         }
-        self.services.delivery.watch(changed.begun);
+        self.services.delivery.watch(changed.started);
         self.services.delivery.unwatch(changed.ended);
     }
 
@@ -195,15 +195,15 @@ impl Node {
     }
 
     fn signal(&self, user: UserId, connection: ConnectionId, signal: Signal) {
-        if let Err(why) = self.admit_ephemeral().and_then(|()| self.route_signal(user, connection, signal)) {
-            self.services.delivery.refuse_signal(connection, why);
+        if let Err(reason) = self.admit_ephemeral().and_then(|()| self.route_signal(user, connection, signal)) {
+            self.services.delivery.refuse_signal(connection, reason);
         }
     }
 
     fn route_signal(&self, user: UserId, connection: ConnectionId, signal: Signal) -> Result<(), Refused> {
         let Signal { room, kind, data } = signal;
         if kind.len() + data.len() > limits::SIGNAL_BYTES_MAX {
-            return Err(Refused { code: ErrorCode::TooLong, why: "fields `kind`, `data`: exceed `signal_bytes_max` together" });
+            return Err(Refused { code: ErrorCode::TooLong, reason: "fields `kind`, `data`: exceed `signal_bytes_max` together" });
         }
         let Some(owner) = self.services.reader.owner(room) else {
             self.services.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);

@@ -141,7 +141,7 @@ impl Node {
         let mut candidates: Vec<Candidate<'_>> = Vec::new();
         for (entry, (head, ordinal, at)) in listed.iter().zip(activity) {
             let position = (at, entry.room);
-            let may_be_unread = ordinal > entry.mark.ordinal || entry.unread_from.is_some();
+            let may_be_unread = ordinal > entry.marker.ordinal || entry.unread_from.is_some();
             let is_admitted = selection.is_none_or(|selection| selection.admits(entry.room, ordinal));
             if is_admitted && query.after.is_none_or(|after| position < after) && (may_be_unread || query.unread == UnreadFilter::Any) {
                 candidates.push(Candidate { position, head, entry });

@@ -20,7 +20,7 @@ pub struct Load {
     /// Appends that are blocked until projection frees tail space.
     pub appends_waiting: usize,
     /// Bytes of cached history pages, decoded and encoded.
-    pub pages_kept_bytes: u64,
+    pub page_cache_bytes: u64,
 }
 
 impl Node {
@@ -33,7 +33,7 @@ impl Node {
             tail_bytes: reader.tail_budget().bytes(),
             tail_slot_bytes: reader.largest_tail_bytes(),
             appends_waiting: reader.tail_budget().waiting(),
-            pages_kept_bytes: reader.cached_bytes(),
+            page_cache_bytes: reader.cached_bytes(),
         }
     }
 
@@ -45,7 +45,7 @@ impl Node {
         metrics.waiting_slot_bytes.set(load.waiting_slot_bytes as f64);
         metrics.tail_bytes.set(load.tail_bytes as f64);
         metrics.tail_slot_bytes.set(load.tail_slot_bytes as f64);
-        metrics.page_cache_bytes.set(load.pages_kept_bytes as f64);
+        metrics.page_cache_bytes.set(load.page_cache_bytes as f64);
         metrics.appends_waiting.set(load.appends_waiting as f64);
         metrics.pressure.set(self.services.subscribers.local_pressure());
         let config = &self.services.config;

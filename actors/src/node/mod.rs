@@ -100,8 +100,8 @@ impl Node {
         let router = services.router.clone();
         let projected = Box::new(move |slot: SlotId, block| drop(router.slot(slot).cast(SlotMessage::Projected(block))));
         let reader = services.reader.clone();
-        let projector_wakeup = services.slot_context.bell.clone();
-        let projector = Arc::new(Projector { reader, journal, bell: projector_wakeup, config: Config::clone(&services.config), projected });
+        let projector_wakeup = services.slot_context.projector_wakeup.clone();
+        let projector = Arc::new(Projector { reader, journal, projector_wakeup, config: Config::clone(&services.config), projected });
         tokio::spawn(projector.clone().run());
         let reader = services.reader.clone();
         tokio::spawn(async move { reader.commits().run().await });
@@ -122,10 +122,10 @@ impl Node {
         let table = self.services.ring.table();
         for slot in (0..ring.slots()).map(SlotId).filter(|slot| table.slots[usize::from(slot.0)].owner == ring.node()) {
             let (sender, receiver) = oneshot::channel();
-            let _ = self.services.router.slot(slot).cast(SlotMessage::WhenServing(sender));
+            let _ = self.services.router.slot(slot).cast(SlotMessage::WaitUntilServing(sender));
             // A dropped sender means that the slot moved away before it was served.
             let serving = receiver.await.unwrap_or(Ok(()));
-            serving.map_err(|why| Error::Slot { slot: slot.0, why })?;
+            serving.map_err(|reason| Error::Slot { slot: slot.0, why: reason })?;
         }
         Ok(())
     }
@@ -221,7 +221,7 @@ impl Node {
             is_saved &= receiver.await.unwrap_or(false);
         }
         is_saved &= self.services.sessions.clone().save_markers(slot).await;
-        is_saved && self.services.sessions.ended.is_confirmed()
+        is_saved && self.services.sessions.background_saves.is_confirmed()
     }
 
     /// Projects every applied event and saves all sessions and receipts, giving up on those after `SAVE_TIMEOUT`. Errors: projection failed.

@@ -20,7 +20,7 @@ const TRACES_MAX: u16 = 50;
 pub struct NodeMetrics {
     pub node: u64,
     /// Metrics by name, each the sum over its labels.
-    pub figures: Vec<(String, f64)>,
+    pub metrics: Vec<(String, f64)>,
     /// The busiest rooms, each with its number of events in the last ten seconds.
     pub rooms: Vec<(RoomId, u32)>,
 }
@@ -72,8 +72,8 @@ impl Node {
     /// Traces all messages of a room or user for `for_s` seconds. Returns the number of nodes that started tracing, including this one.
     pub async fn start_tracing(&self, target: TraceTarget, for_s: u32) -> usize {
         self.services.subscribers.tracer.start_tracing(target, for_s);
-        let responses = self.call_all(&PeerRequest::Follow { whose: target, for_s }).await;
-        1 + responses.iter().filter(|(_, response)| *response == PeerResponse::Follows).count()
+        let responses = self.call_all(&PeerRequest::StartTracing { whose: target, for_s }).await;
+        1 + responses.iter().filter(|(_, response)| *response == PeerResponse::TracingStarted).count()
     }
 
     /// Marks an upcoming request for tracing, as part of the caller's span.
@@ -93,9 +93,9 @@ impl Node {
     pub async fn node_metrics(&self, names: &[&str]) -> Vec<NodeMetrics> {
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
         let local = (self.services.ring.node().0, self.services.inbound.metrics_response(&names));
-        let remote = self.call_all(&PeerRequest::Figures { names }).await;
+        let remote = self.call_all(&PeerRequest::Metrics { names }).await;
         let all = std::iter::once(local).chain(remote).filter_map(|(node, response)| match response {
-            PeerResponse::Figures { figures, rooms } => Some(NodeMetrics { node, figures, rooms }),
+            PeerResponse::Metrics { metrics, rooms } => Some(NodeMetrics { node, metrics, rooms }),
             _ => None,
         });
         all.collect()

@@ -74,7 +74,7 @@ impl Node {
             None => None,
             Some(_) => match subscribers.view(room) {
                 // The local view is usable if it has reached the owner's head.
-                Some(view) if view.head >= reader.head(room, Confirmation::Lately).await? => Some(view),
+                Some(view) if view.head >= reader.head(room, Confirmation::Recent).await? => Some(view),
                 _ => None,
             },
         };
@@ -93,7 +93,7 @@ impl Node {
             return Err(Refused::bad("fields `from`, `to`: must satisfy 1 <= from <= to <= the room's head"));
         }
         if to - from >= limits::RESUME_ROOM_EVENTS_MAX {
-            return Err(Refused { code: ErrorCode::TooLong, why: "fields `from`, `to`: range exceeds `resume_room_events_max`" });
+            return Err(Refused { code: ErrorCode::TooLong, reason: "fields `from`, `to`: range exceeds `resume_room_events_max`" });
         }
         let events = self.services.reader.events(room, from, to).await.map_err(code_of)?;
         Ok(schema::fold::RoomFold::of(room, events.iter().map(|event| &**event)).hash())

@@ -97,9 +97,9 @@ impl Services {
             router: router.clone(),
             delivery: delivery.clone(),
             directory: Directory::new(),
-            asleep: Default::default(),
-            ended: Default::default(),
-            homes: Default::default(),
+            snapshots: Default::default(),
+            background_saves: Default::default(),
+            ownership: Default::default(),
         });
         let rooms = Arc::new(Rooms {
             config: config.clone(),
@@ -128,7 +128,7 @@ impl Services {
             sessions: sessions.clone(),
             rooms: rooms.clone(),
             activations: (0..slots).map(|_| AtomicU16::new(0)).collect(),
-            bell: projector_wakeup,
+            projector_wakeup,
         });
         let connector = Arc::new(Connector {
             config: config.clone(),

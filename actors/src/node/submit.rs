@@ -29,7 +29,7 @@ const HEAD_TIMEOUT: Duration = Duration::from_millis(250);
 pub struct Submission {
     pub user: UserId,
     pub header: RequestHeader,
-    pub act: RoomCommand,
+    pub command: RoomCommand,
     pub destination: Destination,
 }
 
@@ -38,11 +38,11 @@ impl Submission {
     pub fn new(
         user: UserId,
         header: RequestHeader,
-        act: RoomCommand,
+        command: RoomCommand,
     ) -> (Self, impl Future<Output = Result<Committed, RequestError>> + Send) {
         let (sender, receiver) = oneshot::channel();
         let response = async { receiver.await.unwrap_or_else(|_| Err(schema::ErrorCode::Unavailable.into())) };
-        (Self { user, header, act, destination: Destination::Caller(sender) }, response)
+        (Self { user, header, command, destination: Destination::Caller(sender) }, response)
     }
 }
 
@@ -53,7 +53,7 @@ impl Node {
         let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
         let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
         for request in submissions.into_iter().filter_map(|submission| self.acquire_permit(submission)) {
-            let room = request.order.room;
+            let room = request.header.room;
             let index = match rooms.last() {
                 Some((last, _)) if *last == room => rooms.len() - 1,
                 _ => *room_indices.entry(room).or_insert(rooms.len()),
@@ -68,8 +68,8 @@ impl Node {
 
     /// Returns the header for a request that its caller cannot retry, so that only this node resends it. Like a socket's request, it names
     /// a head above which any earlier attempt lies, and needs no stored key. Without a usable head, its cmid is a random key.
-    pub async fn unkeyed_header(&self, room: RoomId, act: &RoomCommand) -> RequestHeader {
-        let head = match act {
+    pub async fn unkeyed_header(&self, room: RoomId, command: &RoomCommand) -> RequestHeader {
+        let head = match command {
             // A room reads neither the head nor a stored key for these.
             RoomCommand::Create { .. } | RoomCommand::Join => Some(0),
             // The retry would come from a non-member, for whom the room searches only a short range.
@@ -102,42 +102,42 @@ impl Node {
 
     /// Admission control: takes the command's permits, or rejects the command and returns `None`. The room authorises it later.
     fn acquire_permit(&self, submission: Submission) -> Option<Request> {
-        let Submission { user, header: mut order, mut act, destination } = submission;
-        if let RoomCommand::React { emoji, .. } | RoomCommand::ImportReaction { emoji, .. } = &mut act
+        let Submission { user, mut header, mut command, destination } = submission;
+        if let RoomCommand::React { emoji, .. } | RoomCommand::ImportReaction { emoji, .. } = &mut command
             && let Some(canonical) = canonical_emoji(emoji)
         {
             canonical.clone_into(emoji);
         }
-        if let RoomCommand::Create { kind: schema::RoomKind::Direct, members, .. } = &act {
-            order.room = match members[..] {
+        if let RoomCommand::Create { kind: schema::RoomKind::Direct, members, .. } = &command {
+            header.room = match members[..] {
                 [one, other] if user == UserId::SYSTEM => RoomId::direct(one, other),
                 _ => RoomId::direct(user, members.first().copied().unwrap_or(user)),
             };
         }
         let services = &self.services;
-        services.subscribers.tracer.record_received(user, &order);
+        services.subscribers.tracer.record_received(user, &header);
         let is_client = matches!(destination, Destination::Connection { .. });
-        let responder = Responder::to(destination, order.room, order.cmid, services.subscribers.clone());
-        if matches!(act, RoomCommand::Create { kind, .. } if kind != schema::RoomKind::Direct)
+        let responder = Responder::to(destination, header.room, header.cmid, services.subscribers.clone());
+        if matches!(command, RoomCommand::Create { kind, .. } if kind != schema::RoomKind::Direct)
             && is_client
-            && !order.room.is_client_generated()
+            && !header.room.is_client_generated()
         {
             responder.refuse(Refused::bad(NEW_ROOM), None);
             return None;
         }
-        if is_client && order.cmid.is_link_join() {
+        if is_client && header.cmid.is_link_join() {
             responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
             return None;
         }
-        if is_client && order.cmid.is_erasure() {
+        if is_client && header.cmid.is_erasure() {
             responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for the erasure of accounts"), None);
             return None;
         }
-        if let Err(why) = services.shed.check(Class::Send) {
-            responder.refuse(why, Some(RETRY_NODE_MS));
+        if let Err(reason) = services.shed.check(Class::Send) {
+            responder.refuse(reason, Some(RETRY_NODE_MS));
             return None;
         }
-        let responder = services.rooms.admit(order.room, &act, responder)?;
-        Some(Request { user, order, act, answering: responder })
+        let responder = services.rooms.admit(header.room, &command, responder)?;
+        Some(Request { user, header, command, responder })
     }
 }

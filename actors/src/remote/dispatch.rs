@@ -51,17 +51,19 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
             }
         },
         LinkEvent::Request(frame) => {
-            ctx.peers.recovery.record_work_from(frame.from.node, frame.until.saturating_duration_since(Instant::now()));
+            ctx.peers.recovery.record_work_from(frame.from.node, frame.deadline.saturating_duration_since(Instant::now()));
             let ctx = ctx.clone();
             tokio::spawn(async move {
                 // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.
-                if Instant::now() >= frame.until {
+                if Instant::now() >= frame.deadline {
                     return;
                 }
                 let response = match PeerRequest::from_msgpack(&frame.body) {
                     Ok(request) => to_msgpack(&rpc::handle_request(&ctx, frame.from.node, frame.table, request).await),
                     Err(error) => match from_msgpack(&frame.body) {
-                        Ok(request) => to_msgpack(&extra::handle_request(&ctx, frame.from.node, frame.table, frame.until, request).await),
+                        Ok(request) => {
+                            to_msgpack(&extra::handle_request(&ctx, frame.from.node, frame.table, frame.deadline, request).await)
+                        }
                         Err(_) => {
                             report_undecodable(frame.from.node, &error);
                             to_msgpack(&PeerResponse::Unavailable)
@@ -85,10 +87,10 @@ fn dispatch_message(ctx: &Arc<Inbound>, frame: ReceivedMessage, message: Result<
             }
             ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
         }
-        Ok(message @ PeerMessage::Marked { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
-        Ok(PeerMessage::Said { user, connection, event: event @ ClientEvent::Draft(_), beyond }) => {
+        Ok(message @ PeerMessage::ReadMarker { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
+        Ok(PeerMessage::ClientEvent { user, connection, event: event @ ClientEvent::Draft(_), is_beyond_head }) => {
             let connection = ctx.peers.local_connection_id(frame.from.node, connection);
-            ctx.sessions.handle_client_event(user, connection, event, beyond, Precondition::from_peer(&frame.body));
+            ctx.sessions.handle_client_event(user, connection, event, is_beyond_head, Precondition::from_peer(&frame.body));
         }
         Ok(message) => match RequestError::from_peer(&message, &frame.body) {
             Some((token, error)) => {

@@ -62,7 +62,7 @@ fn tick(ctx: &Arc<Inbound>) {
     let peers = &ctx.peers;
     let subscribers = &ctx.subscribers;
     subscribers.evict_idle(Instant::now());
-    ctx.sessions.asleep.expire(Instant::now());
+    ctx.sessions.snapshots.expire(Instant::now());
     peers.handovers.lock().expire(Instant::now());
     peers.expire_forwards();
     ctx.early.release_ready(ctx);

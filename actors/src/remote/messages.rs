@@ -25,36 +25,38 @@ pub(super) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Dur
 /// `table` is the sender's table version.
 pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: PeerMessage) {
     let subscribers = &ctx.subscribers;
-    if matches!(message, PeerMessage::Follow { .. }) {
+    if matches!(message, PeerMessage::Subscribe { .. }) {
         // The subscriber waits in silence, and extends its deadline only while it hears that this node is late.
         ctx.peers.recovery.record_work_from(from, SERVING_TIMEOUT);
     }
     match message {
         // `dispatch.rs` handles `Begin`.
         PeerMessage::Begin { .. } | PeerMessage::End {} => {}
-        PeerMessage::Requests { room, requests, followed } => {
-            requests.iter().for_each(|request| subscribers.tracer.record_forwarded(from.0, request.user, &request.order, &followed));
+        PeerMessage::Requests { room, requests, traced } => {
+            requests.iter().for_each(|request| subscribers.tracer.record_forwarded(from.0, request.user, &request.header, &traced));
             handle_requests(ctx, from, room, requests);
         }
-        PeerMessage::Answered { outcomes } => handle_outcomes(ctx, from, outcomes),
-        PeerMessage::Follow { room, known: Some(known), ask, view: Some(view) } if known == view.head => {
-            resubscriptions::handle(ctx, table, Resubscription { room, subscriber: from, request_id: ask, view: view.into() })
+        PeerMessage::Outcomes { outcomes } => handle_outcomes(ctx, from, outcomes),
+        PeerMessage::Subscribe { room, known: Some(known), request_id, view: Some(view) } if known == view.head => {
+            resubscriptions::handle(ctx, table, Resubscription { room, subscriber: from, request_id, view: view.into() })
         }
-        PeerMessage::Follow { room, known, ask, view } => {
-            handle_subscribe(ctx.clone(), (from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) })
+        PeerMessage::Subscribe { room, known, request_id, view } => {
+            handle_subscribe(ctx.clone(), (from, table), room, SubscribeRequest { known, request_id, view: view.map(Into::into) })
         }
-        PeerMessage::Unfollow { room } => subscribers.remove_remote_subscriber(room, from),
-        PeerMessage::Following { room, view, ask } => subscribers.handle_subscribed(&ctx.reader, room, from, view.into(), ask),
+        PeerMessage::Unsubscribe { room } => subscribers.remove_remote_subscriber(room, from),
+        PeerMessage::Subscribed { room, view, request_id } => {
+            subscribers.handle_subscribed(&ctx.reader, room, from, view.into(), request_id)
+        }
         PeerMessage::NoRoom { room } => subscribers.handle_no_room(room, from),
-        PeerMessage::Shown { room, events, followed } => {
-            subscribers.tracer.on_remote_events(&events, &followed);
+        PeerMessage::Events { room, events, followed: traced } => {
+            subscribers.tracer.on_remote_events(&events, &traced);
             subscribers.handle_remote_events(room, from, events.into_iter().map(Arc::new).collect());
         }
         // Typing notices from a former owner are dropped, because no stop notice would follow.
-        PeerMessage::Told { room, event: ServerEvent::Typing(_), .. } if ctx.reader.owner(room) != Some(from) => {}
-        PeerMessage::Told { room, event: ServerEvent::Online(online), .. } => subscribers.handle_remote_count(room, online.count),
-        PeerMessage::Told { room, event, except } => subscribers.broadcast_ephemeral_locally(room, event, except),
-        PeerMessage::Awake { room, state } => ctx.reader.store_handover(room, state),
+        PeerMessage::Ephemeral { room, event: ServerEvent::Typing(_), .. } if ctx.reader.owner(room) != Some(from) => {}
+        PeerMessage::Ephemeral { room, event: ServerEvent::Online(online), .. } => subscribers.handle_remote_count(room, online.count),
+        PeerMessage::Ephemeral { room, event, except } => subscribers.broadcast_ephemeral_locally(room, event, except),
+        PeerMessage::RoomHandover { room, state } => ctx.reader.store_handover(room, state),
         PeerMessage::Typing { room, user, on } => ctx.delivery.typing(room, user, on),
         PeerMessage::Signal { room, user, kind, data, connection } => {
             let connection = ctx.peers.local_connection_id(from, connection);
@@ -63,14 +65,14 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Receipt { room, user, seq, delivered } => ctx.delivery.accept_receipt(room, user, seq, delivered),
         PeerMessage::Online { room, count } => ctx.relay.set_remote_count(room, (from, table), count),
         PeerMessage::Changed { user, room, seq, change } => handle_change(ctx, (from, table), (user, room, seq), change),
-        PeerMessage::Said { user, connection, event, beyond } => {
-            ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, beyond, None);
+        PeerMessage::ClientEvent { user, connection, event, is_beyond_head } => {
+            ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, is_beyond_head, None);
         }
         // Dropped, because nodes with different tables would bounce it between them.
-        PeerMessage::Marked { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}
-        PeerMessage::Marked { user, room, seq, ordinal, again, delivered } => {
+        PeerMessage::ReadMarker { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}
+        PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered } => {
             let marker = ReadMarker { seq, ordinal, delivered: delivered.max(seq) };
-            if again {
+            if is_resend {
                 ctx.sessions.send_marker(user, room, marker, true);
             } else {
                 record_received(ctx, marker_change(user, room, seq));
@@ -86,7 +88,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             ctx.presence.add_watching_node(subscribers, from, users, |user| ctx.sessions.may_reconnect(user));
         }
         PeerMessage::Unwatch { users } => ctx.presence.remove_watching_node(from, &users),
-        PeerMessage::Seen { user, status, last_seen, rooms } => {
+        PeerMessage::Presence { user, status, last_seen, rooms } => {
             let presence = UserStatus { user, status, last_seen };
             ctx.delivery.update_online_counts(
                 ctx.presence.apply_remote_status(subscribers, presence, rooms, || ctx.router.session_owner(user) == Some(from)),
@@ -95,7 +97,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         // A former session owner's state may be older than what the reattachment to its successor has sent, or will send.
         PeerMessage::Send { connection, event: ServerEvent::Read(_) | ServerEvent::Draft(_) }
             if subscribers.session_slot(connection).is_some_and(|slot| ctx.ring.placement(slot).owner != from) => {}
-        PeerMessage::Enter { user, .. } | PeerMessage::Exit { user, .. } if ctx.router.session_owner(user) != Some(from) => {}
+        PeerMessage::SubscribeConnections { user, .. } | PeerMessage::UnsubscribeConnections { user, .. }
+            if ctx.router.session_owner(user) != Some(from) => {}
         // A client never lowers its marker, so one that it has seen must survive a crash of the session's owner.
         PeerMessage::Send { connection, event: ServerEvent::Read(read) } => {
             for mark in read.marks.iter().filter(|mark| mark.ordinal > 0) {
@@ -105,8 +108,10 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         }
         PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
         PeerMessage::Send { .. } => {}
-        PeerMessage::Enter { user, room, connections } => drop(tokio::spawn(ctx.delivery.enter_room(user, room, connections))),
-        PeerMessage::Exit { user, room, connections } => ctx.delivery.exit_room(user, room, connections),
+        PeerMessage::SubscribeConnections { user, room, connections } => {
+            drop(tokio::spawn(ctx.delivery.enter_room(user, room, connections)))
+        }
+        PeerMessage::UnsubscribeConnections { user, room, connections } => ctx.delivery.exit_room(user, room, connections),
         PeerMessage::Notice { kind, data, .. } if kind == PRESSURE_NOTICE => subscribers.record_remote_pressure(from, &data),
         PeerMessage::Notice { kind, .. } if kind == LATE_NOTICE => ctx.peers.recovery.record_late_peer(from),
         PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
@@ -124,14 +129,14 @@ fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec
     let slot = ctx.reader.slot(room);
     if !ctx.ring.is_local(slot) {
         let outcomes = requests.into_iter().map(|request| (request.token, Outcome::Moved)).collect();
-        ctx.peers.send(from, &PeerMessage::Answered { outcomes });
+        ctx.peers.send(from, &PeerMessage::Outcomes { outcomes });
         return;
     }
     let mut permitted = Vec::with_capacity(requests.len());
-    for Forwarded { token, user, order, act } in requests {
-        let responder = Responder::to(Destination::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
-        if let Some(responder) = ctx.rooms.admit(room, &act, responder) {
-            permitted.push(Request { user, order, act, answering: responder });
+    for Forwarded { token, user, header, command } in requests {
+        let responder = Responder::to(Destination::Node { node: from, token }, room, header.cmid, ctx.subscribers.clone());
+        if let Some(responder) = ctx.rooms.admit(room, &command, responder) {
+            permitted.push(Request { user, header, command, responder });
         }
     }
     ctx.rooms.submit_local(room, permitted);
@@ -152,7 +157,7 @@ fn handle_outcomes(ctx: &Arc<Inbound>, from: NodeId, outcomes: Vec<(u64, Outcome
 
 pub(super) fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, request: SubscribeRequest) {
     // While the store is slow, the subscriber retries. Starting a read for each retry would keep all of them from finishing.
-    let Some(in_flight) = ctx.subscribes.try_start((room, from, request.ask)) else { return };
+    let Some(in_flight) = ctx.subscribes.try_start((room, from, request.request_id)) else { return };
     tokio::spawn(async move {
         let _in_flight = in_flight;
         let started = tokio::time::Instant::now();

@@ -48,7 +48,7 @@ pub(super) fn schedule_users(ctx: &Arc<Inbound>, users: impl IntoIterator<Item =
 
 /// Schedules a rescan of all connected users. Those who connect later get their rooms from the store.
 fn schedule_all(ctx: &Arc<Inbound>) {
-    ctx.sessions.asleep.invalidate_updates();
+    ctx.sessions.snapshots.invalidate_updates();
     schedule(ctx, |pending| pending.all_users = true);
 }
 
@@ -145,7 +145,7 @@ async fn read_marks(ctx: &Arc<Inbound>) -> bool {
         };
         if is_marked {
             tracing::info!(node = node.0, "a node has unconfirmed changes; rereading the state of connected users");
-            ctx.sessions.asleep.invalidate_updates();
+            ctx.sessions.snapshots.invalidate_updates();
             ctx.rescans.0.lock().all_users = true;
         }
     }

@@ -54,7 +54,7 @@ fn update_notification_coverage(ctx: &Inbound) {
     let _notifications = ctx.peers.notifications.lock();
     let senders = ctx.peers.nodes_where(Ledger::is_receiving);
     let is_receiving = |owner: NodeId| owner == ctx.ring.node() || senders.contains(&owner);
-    ctx.sessions.asleep.set_coverage(ctx.ring.table().slots.iter().all(|slot| is_receiving(slot.owner)), Instant::now());
+    ctx.sessions.snapshots.set_coverage(ctx.ring.table().slots.iter().all(|slot| is_receiving(slot.owner)), Instant::now());
 }
 
 /// Recovers what was lost on the way to or from `node`.
@@ -141,7 +141,7 @@ fn reroute(ctx: &Arc<Inbound>, previous: &Table) -> TableDiff {
     let diff = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());
     // Slots go first, because rooms are waiting for them.
     for slot in &diff.placed {
-        let _ = ctx.router.slot(*slot).cast(SlotMessage::Placed { before: previous.slots[usize::from(slot.0)].owner });
+        let _ = ctx.router.slot(*slot).cast(SlotMessage::PlacementChanged { before: previous.slots[usize::from(slot.0)].owner });
     }
     ctx.early.release_ready(ctx);
     if !diff.changed.is_empty() {

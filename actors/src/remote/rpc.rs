@@ -27,13 +27,13 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         // An attachment made under an older grant would be discarded with the new table, and the caller would not retry.
         let has_table = || ctx.router.session_owner(user).is_some() || ctx.ring.version() >= table;
         if !ctx.reader.wait_for_slot(ctx.router.session_slot(user), Instant::now() + TABLE_TIMEOUT, has_table).await {
-            return PeerResponse::Elsewhere;
+            return PeerResponse::NotOwner;
         }
     }
     match request {
-        PeerRequest::Tail { room, after, sure } => serve_tail_and_head(ctx, (room, after), ALL_MESSAGES, table, sure).await,
-        PeerRequest::TailExcerpt { room, after, sure, messages: (start, end) } => {
-            serve_tail_and_head(ctx, (room, after), start..end, table, sure).await
+        PeerRequest::Tail { room, after, must_confirm } => serve_tail_and_head(ctx, (room, after), ALL_MESSAGES, table, must_confirm).await,
+        PeerRequest::TailExcerpt { room, after, must_confirm, messages: (start, end) } => {
+            serve_tail_and_head(ctx, (room, after), start..end, table, must_confirm).await
         }
         PeerRequest::View { room } => serve_view(ctx, room, table).await,
         PeerRequest::Receipts { room } => {
@@ -45,7 +45,7 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         PeerRequest::Sessions { slot, grant } => crate::session::ownership::serve_handover(&ctx.sessions, slot, grant).await,
         PeerRequest::Memberships { user, others } => serve_memberships(ctx, from, user, others),
         // With an older table, this node would not know where the caller's slots have moved.
-        PeerRequest::RecentMemberships { .. } if ctx.ring.version() < table => PeerResponse::Elsewhere,
+        PeerRequest::RecentMemberships { .. } if ctx.ring.version() < table => PeerResponse::NotOwner,
         PeerRequest::RecentMemberships { user } => match ctx.reader.memberships_as_session_owner(user).await {
             Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), named: None },
             None => PeerResponse::Unavailable,
@@ -53,11 +53,11 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } | PeerRequest::RoomsAfter { user, .. }
             if ctx.router.session_owner(user).is_some() =>
         {
-            PeerResponse::Elsewhere
+            PeerResponse::NotOwner
         }
-        PeerRequest::Attach { user, connection, login, again } => {
+        PeerRequest::Attach { user, connection, login, is_reattach } => {
             let attachment = Attachment { connection: ctx.peers.local_connection_id(from, connection), login };
-            match crate::connect::initial_sync::attach_at_session_owner(&ctx.connector, user, attachment, again).await {
+            match crate::connect::initial_sync::attach_at_session_owner(&ctx.connector, user, attachment, is_reattach).await {
                 Ok(rooms) => ctx.sessions.rooms_response(rooms, None),
                 Err(_) => PeerResponse::Unavailable,
             }
@@ -74,19 +74,19 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         }
         PeerRequest::Trace { message } => PeerResponse::Trace { trace: ctx.subscribers.tracer.find(message) },
         PeerRequest::Traces { max } => PeerResponse::Traces { traces: ctx.subscribers.tracer.newest(max.into()) },
-        PeerRequest::Follow { whose: target, for_s } => {
-            ctx.subscribers.tracer.start_tracing(target, for_s);
-            PeerResponse::Follows
+        PeerRequest::StartTracing { target, duration_s } => {
+            ctx.subscribers.tracer.start_tracing(target, duration_s);
+            PeerResponse::TracingStarted
         }
         PeerRequest::Rpc { request } => ctx.delivery.serve_rpc(request, table).await,
         PeerRequest::NodeReport {} => PeerResponse::NodeReport { json: ctx.on_report.get().map(|read| read()).unwrap_or_default() },
-        PeerRequest::Figures { names } => ctx.metrics_response(&names),
+        PeerRequest::Metrics { names } => ctx.metrics_response(&names),
         PeerRequest::Presence { user, rooms, users } => PeerResponse::Presence { users: ctx.presence.statuses_for(user, rooms, &users) },
     }
 }
 
 async fn serve_tail_and_head(ctx: &Inbound, (room, after): (RoomId, u64), messages: Range<u64>, table: u64, sure: bool) -> PeerResponse {
-    let confirmation = if sure { Confirmation::Now } else { Confirmation::Lately };
+    let confirmation = if sure { Confirmation::Now } else { Confirmation::Recent };
     let mut page = serve_excerpt(&ctx.reader, (room, after), messages, table, confirmation).await;
     if let PeerResponse::Tail { head, .. } = &mut page {
         *head =
@@ -106,9 +106,9 @@ pub async fn serve_excerpt(
     if !reader.wait_until_served(slot, table, SERVING_TIMEOUT).await
         || !matches!(reader.confirm_ownership(slot, confirmation).await, Ok(true))
     {
-        return PeerResponse::Elsewhere;
+        return PeerResponse::NotOwner;
     }
-    reader.local_excerpt(room, &(messages.start.max(after)..messages.end)).map_or(PeerResponse::Elsewhere, |tail| tail_page(&tail, after))
+    reader.local_excerpt(room, &(messages.start.max(after)..messages.end)).map_or(PeerResponse::NotOwner, |tail| tail_page(&tail, after))
 }
 
 fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<UserId>) -> PeerResponse {
@@ -142,13 +142,13 @@ async fn serve_view(ctx: &Inbound, room: RoomId, table: u64) -> PeerResponse {
     {
         return PeerResponse::View { view: view.into() };
     }
-    PeerResponse::Elsewhere
+    PeerResponse::NotOwner
 }
 
 /// Returns what a slot's previous owner reports to the new one.
 pub fn serve_handover(reader: &Reader, slot: SlotId) -> PeerResponse {
     if slot.0 >= reader.slots() {
-        return PeerResponse::Elsewhere;
+        return PeerResponse::NotOwner;
     }
     reader.slot_tail(slot).handover_state()
 }

@@ -31,7 +31,7 @@ pub enum RoomMessage {
     /// From the slot actor: the room's oldest admitted events are now in the journal.
     Applied(Vec<Arc<Event>>),
     /// The result of a fact lookup for the request with this token.
-    Learned { token: u64, fact: Result<Fact, ErrorCode> },
+    Fetched { token: u64, fact: Result<Fact, ErrorCode> },
     /// The slot stopped: the room rejects its pending requests with this code and stops. In a cluster the slot sends `Moved` instead,
     /// unless the store is read-only.
     Dropped(ErrorCode),
@@ -42,22 +42,22 @@ pub enum RoomMessage {
     /// Periodic. Applies the memory budget, and starts passivation if the room has been idle for `room_idle`.
     Tick,
     /// Passivates the actor if it is still idle.
-    Park,
+    Passivate,
 }
 
 impl RoomMessage {
     /// Rejects the requests in a message that no room will handle.
     pub fn refuse(self, code: ErrorCode) {
         if let Self::Requests(requests) = self {
-            requests.into_iter().for_each(|request| request.answering.refuse(code, code.is_temporary().then_some(RETRY_MS)));
+            requests.into_iter().for_each(|request| request.responder.refuse(code, code.is_temporary().then_some(RETRY_MS)));
         }
     }
 
     /// For a room that has moved: returns the requests of local users for rerouting, and responds `Moved` to forwarded ones.
     pub fn into_local_requests(self) -> Vec<Request> {
         let Self::Requests(requests) = self else { return Vec::new() };
-        let keep_local = |Request { user, order, act, answering: responder }| {
-            responder.keep_if_local().map(|responder| Request { user, order, act, answering: responder })
+        let keep_local = |Request { user, header, command, responder }| {
+            responder.keep_if_local().map(|responder| Request { user, header, command, responder })
         };
         requests.into_iter().filter_map(keep_local).collect()
     }
@@ -67,11 +67,11 @@ impl RoomMessage {
 pub struct Request {
     pub user: UserId,
     /// The request's header: its ID, its room and its deduplication fields.
-    pub order: RequestHeader,
+    pub header: RequestHeader,
     /// The action to perform.
-    pub act: RoomCommand,
+    pub command: RoomCommand,
     /// Sends the response, and holds the admission permit until then.
-    pub answering: Responder,
+    pub responder: Responder,
 }
 
 struct PendingRequest {
@@ -83,8 +83,8 @@ struct PendingRequest {
 impl PendingRequest {
     fn into_resend(self) -> Option<Request> {
         let responder = self.responder.keep_if_local()?;
-        let (user, order, act) = self.resend?;
-        Some(Request { user, order, act, answering: responder })
+        let (user, header, command) = self.resend?;
+        Some(Request { user, header, command, responder })
     }
 }
 
@@ -196,12 +196,12 @@ impl Actor for RoomActor {
             RoomMessage::Requests(requests) => {
                 state.last_used = Instant::now();
                 let inputs: Vec<RoomRequest> = requests.into_iter().map(|request| state.register(request)).collect();
-                state.step(&myself, inputs.into_iter().map(Input::Ask));
+                state.step(&myself, inputs.into_iter().map(Input::Request));
                 state.usage.set_roughly(state.memory_bytes());
             }
             RoomMessage::Applied(events) => state.step(&myself, [Input::Applied(events)]),
-            RoomMessage::Learned { token, fact: Ok(fact) } => state.step(&myself, [Input::Learned { token, fact }]),
-            RoomMessage::Learned { token, fact: Err(code) } => state.step(&myself, [Input::NotLearned { token, code }]),
+            RoomMessage::Fetched { token, fact: Ok(fact) } => state.step(&myself, [Input::Fetched { token, fact }]),
+            RoomMessage::Fetched { token, fact: Err(code) } => state.step(&myself, [Input::FetchFailed { token, code }]),
             RoomMessage::Dropped(code) => {
                 state.pending.drain().for_each(|(_, request)| request.responder.refuse(code, Some(RETRY_MS)));
                 myself.stop(None);
@@ -216,7 +216,7 @@ impl Actor for RoomActor {
                 state.ctx.route_requests(state.room, resends);
             }
             RoomMessage::Tick => state.tick(),
-            RoomMessage::Park => {
+            RoomMessage::Passivate => {
                 let idle = state.core.as_ref().is_some_and(Core::is_idle);
                 if state.ctx.directory.finish_passivation(state.room, idle) {
                     state.has_passivated = true;
@@ -237,7 +237,7 @@ impl State {
             idle_max = idle_max.min(age.max(IDLE_MIN));
         }
         if core.is_idle() && self.last_used.elapsed() >= idle_max {
-            self.ctx.directory.start_passivation(self.room, RoomMessage::Park);
+            self.ctx.directory.start_passivation(self.room, RoomMessage::Passivate);
         }
         self.usage.set(self.memory_bytes());
     }
@@ -247,12 +247,12 @@ impl State {
     }
 
     fn register(&mut self, request: Request) -> RoomRequest {
-        let Request { user, order, act, answering: responder } = request;
+        let Request { user, header, command, responder } = request;
         let token = self.next_token;
         self.next_token += 1;
-        let resend = (self.ctx.peers.is_clustered() && responder.is_local()).then(|| (user, order, act.clone()));
+        let resend = (self.ctx.peers.is_clustered() && responder.is_local()).then(|| (user, header, command.clone()));
         self.pending.insert(token, PendingRequest { responder, resend });
-        RoomRequest { token, user, order, act }
+        RoomRequest { token, user, header, command }
     }
 
     /// Sends a snapshot of a recently used room to its new owner, ahead of the pending requests.
@@ -291,12 +291,12 @@ impl State {
         self.ctx.sessions.send_join_markers(self.room, &join_markers);
         for effect in effects {
             match effect {
-                Effect::Learn { token, need } => self.fetch_fact(myself, token, need),
+                Effect::Fetch { token, need } => self.fetch_fact(myself, token, need),
                 Effect::Submit(event) => {
                     self.ctx.subscribers.tracer.record_event(&event, || Step::Admitted {});
                     admitted.push(event);
                 }
-                Effect::Answer { token, outcome } => {
+                Effect::Respond { token, outcome } => {
                     if matches!(outcome, super::Outcome::Refused(_)) {
                         metrics().refused.increment(1);
                     }
@@ -313,7 +313,7 @@ impl State {
                         None => {}
                     }
                 }
-                Effect::Show(events) => self.ctx.publish_with_responses(self.room, &events, std::mem::take(&mut responses)),
+                Effect::Broadcast(events) => self.ctx.publish_with_responses(self.room, &events, std::mem::take(&mut responses)),
             }
         }
         // A session saves only the markers of rooms that it has.
@@ -336,7 +336,7 @@ impl State {
         let myself = myself.clone();
         tokio::spawn(async move {
             let fact = facts::fetch_fact(&ctx.reader, room, need).await.map_err(code_of);
-            let _ = myself.cast(RoomMessage::Learned { token, fact });
+            let _ = myself.cast(RoomMessage::Fetched { token, fact });
         });
     }
 }
@@ -364,7 +364,7 @@ fn apply_review(review: Ruling, token: u64, retries: &[u64], pending: &mut FastM
             let room = room.clone();
             tokio::spawn(async move {
                 let fact = work.await.map(|()| Fact::PolicyReady);
-                let _ = room.cast(RoomMessage::Learned { token, fact });
+                let _ = room.cast(RoomMessage::Fetched { token, fact });
             });
         }
     }

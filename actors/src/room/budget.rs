@@ -44,7 +44,7 @@ pub fn is_metered(state: &State, request: &RoomRequest, facts: &[Fact]) -> bool 
     if !state.access.admits_signed_in() || is_server || state.members.role(request.user).is_some() {
         return false;
     }
-    match &request.act {
+    match &request.command {
         RoomCommand::Post { origin, .. } => origin.is_none(),
         RoomCommand::PostMessage(message) => message.origin.is_none(),
         RoomCommand::Edit { .. } | RoomCommand::EditCustom { .. } | RoomCommand::React { on: true, .. } => true,

@@ -31,26 +31,26 @@ pub struct RoomRequest {
     pub token: u64,
     pub user: UserId,
     /// The request's header: its ID, its room and its deduplication fields.
-    pub order: RequestHeader,
+    pub header: RequestHeader,
     /// The action to perform.
-    pub act: RoomCommand,
+    pub command: RoomCommand,
 }
 
 /// Information from outside the room that a decision needs: the result of a [`Need`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fact {
     /// Whether all `users` are members of the workspace.
-    Colleagues { workspace: RoomId, users: Vec<UserId>, are: bool },
+    WorkspaceMembers { workspace: RoomId, users: Vec<UserId>, are_members: bool },
     /// The author of the message at `seq`, and whether it is silent. No author: it is not a message, or it is deleted.
     Target { seq: u64, author: Option<UserId>, is_silent: bool },
     /// Whether all `users` have accounts.
-    People { users: Vec<UserId>, known: bool },
+    Accounts { users: Vec<UserId>, known: bool },
     /// History was searched up to `upto`. `found` is the event with the request's cmid, and `prev_found` tells whether its `prev` was seen.
     Searched { upto: u64, found: Option<Arc<Event>>, prev_found: bool },
     /// An earlier attempt of the request lies below the room's floor, or history no longer tells whether one does.
     BelowFloor,
     /// The store confirmed this node's ownership after the request arrived.
-    Ours,
+    Ownership,
     /// The sender's access to the channel's workspace, and whether that room is a workspace.
     Workspace { access: schema::authz::Workspace, is_workspace: bool },
     /// What the policy waited for has completed.
@@ -64,14 +64,14 @@ pub type Facts = Vec<Fact>;
 /// A lookup that the core needs before it can decide. Its result is the corresponding [`Fact`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Need {
-    Colleagues {
+    WorkspaceMembers {
         workspace: RoomId,
         users: Vec<UserId>,
     },
     Target {
         seq: u64,
     },
-    People {
+    Accounts {
         users: Vec<UserId>,
     },
     /// Searches the events `from..=upto` for the cmid, or with `by_key` looks up a REST caller's idempotency key (a version 8 cmid).
@@ -84,7 +84,7 @@ pub enum Need {
         by_key: bool,
     },
     /// Confirms that this node still owns the room; otherwise its state may be stale.
-    Ours,
+    Ownership,
     Workspace {
         workspace: RoomId,
         user: UserId,
@@ -98,11 +98,11 @@ pub enum Need {
 #[derive(Debug)]
 pub enum Input {
     /// A new request.
-    Ask(RoomRequest),
-    /// The result of an [`Effect::Learn`].
-    Learned { token: u64, fact: Fact },
-    /// An [`Effect::Learn`] failed.
-    NotLearned { token: u64, code: ErrorCode },
+    Request(RoomRequest),
+    /// The result of an [`Effect::Fetch`].
+    Fetched { token: u64, fact: Fact },
+    /// An [`Effect::Fetch`] failed.
+    FetchFailed { token: u64, code: ErrorCode },
     /// The oldest admitted events are now in the journal.
     Applied(Vec<Arc<Event>>),
 }
@@ -110,7 +110,7 @@ pub enum Input {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The request's event is committed.
-    Landed {
+    Committed {
         seq: u64,
         ordinal: u64,
         at: u64,
@@ -121,13 +121,13 @@ pub enum Outcome {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Fetch a fact for the request with this token.
-    Learn { token: u64, need: Need },
+    Fetch { token: u64, need: Need },
     /// Pass this admitted event to the slot actor. It returns as [`Input::Applied`] once the journal has it.
     Submit(Arc<Event>),
     /// Respond to the request with this token.
-    Answer { token: u64, outcome: Outcome },
+    Respond { token: u64, outcome: Outcome },
     /// Broadcast these events to the room's subscribers.
-    Show(Vec<Arc<Event>>),
+    Broadcast(Vec<Arc<Event>>),
 }
 
 #[derive(Debug)]
@@ -205,7 +205,7 @@ impl Core {
     pub(super) fn handle_gated(&mut self, input: Input, now_ms: u64, context: &mut ReviewContext<'_>, effects: &mut Vec<Effect>) {
         let earlier = effects.len();
         match input {
-            Input::Ask(request) => match self.undecided.get_mut(&request.user) {
+            Input::Request(request) => match self.undecided.get_mut(&request.user) {
                 None => self.try_admit(UndecidedRequest::new(request), now_ms, context, effects),
                 // A retry queued behind the original would wait again and cause further retries, without end.
                 Some(queue) => match queue.iter_mut().find(|undecided| undecided.is_same_request(&request)) {
@@ -213,7 +213,7 @@ impl Core {
                     None => queue.push_back(UndecidedRequest::new(request)),
                 },
             },
-            Input::Learned { token, fact } => {
+            Input::Fetched { token, fact } => {
                 if let Some(mut undecided) = self.take_undecided(token) {
                     undecided.facts.push(fact);
                     let user = undecided.request.user;
@@ -221,7 +221,7 @@ impl Core {
                     self.resume_undecided(user, now_ms, context, effects);
                 }
             }
-            Input::NotLearned { token, code } => {
+            Input::FetchFailed { token, code } => {
                 if let Some(undecided) = self.take_undecided(token) {
                     self.respond(&undecided, Outcome::Refused(code.into()), effects);
                     self.resume_undecided(undecided.request.user, now_ms, context, effects);
@@ -257,9 +257,9 @@ impl Core {
     }
 
     fn try_admit(&mut self, mut undecided: UndecidedRequest, now_ms: u64, context: &mut ReviewContext<'_>, effects: &mut Vec<Effect>) {
-        references::resolve(&self.state, &mut undecided.request.act);
+        references::resolve(&self.state, &mut undecided.request.command);
         let UndecidedRequest { request, facts, .. } = &undecided;
-        let is_confirmed = !self.is_clustered || facts.contains(&Fact::Ours);
+        let is_confirmed = !self.is_clustered || facts.contains(&Fact::Ownership);
         let mut cost = None;
         let decision = match self.decide(request, facts, now_ms, Rules { source: context.source, is_final: is_confirmed }) {
             // The budget comes first, because a policy that allows an event also records it.
@@ -283,16 +283,16 @@ impl Core {
             decision => decision,
         };
         // The sender of a duplicate check takes `out_of_order` as final.
-        let is_final = |code: ErrorCode| !code.is_temporary() || code == ErrorCode::OutOfOrder && request.order.is_duplicate_check();
+        let is_final = |code: ErrorCode| !code.is_temporary() || code == ErrorCode::OutOfOrder && request.header.is_duplicate_check();
         let decision = match decision {
-            Decision::Done(Outcome::Refused(refused)) if !is_confirmed && is_final(refused.code) => Decision::Need(Need::Ours),
+            Decision::Done(Outcome::Refused(refused)) if !is_confirmed && is_final(refused.code) => Decision::Need(Need::Ownership),
             decision => decision,
         };
         match decision {
             Decision::Done(outcome) => self.respond(&undecided, outcome, effects),
             Decision::DoneAt(seq, outcome) => self.respond_at(seq, &undecided, outcome, effects),
             Decision::Need(need) => {
-                effects.push(Effect::Learn { token: request.token, need });
+                effects.push(Effect::Fetch { token: request.token, need });
                 self.defer(undecided);
             }
             Decision::Review(wait) => {
@@ -345,7 +345,7 @@ impl Core {
 
     fn review(&self, undecided: &UndecidedRequest, event: Arc<Event>, is_provisional: bool, policy: Option<&dyn Policy>) -> Decision {
         // The policy cannot tell an imported reaction from a new one.
-        let is_imported = matches!(undecided.request.act, RoomCommand::ImportReaction { .. });
+        let is_imported = matches!(undecided.request.command, RoomCommand::ImportReaction { .. });
         let Some(policy) = policy.filter(|_| !is_imported) else { return Decision::Admit(event) };
         let mut is_moderator = None;
         loop {
@@ -370,7 +370,7 @@ impl Core {
             ordinal: self.state.ordinal + u64::from(body.is_message()),
             at: self.state.next_event_time(now_ms),
             user: request.user,
-            cmid: request.order.cmid,
+            cmid: request.header.cmid,
             body,
         })
     }
@@ -383,7 +383,7 @@ impl Core {
                 _ => None,
             })
         };
-        let found = self.state.find(request.order.cmid).or_else(|| searches().find_map(|(_, found, _)| found.as_ref()));
+        let found = self.state.find(request.header.cmid).or_else(|| searches().find_map(|(_, found, _)| found.as_ref()));
         if facts.contains(&Fact::BelowFloor) || found.is_some_and(|event| exactly_once::is_dropped(event, self.state.floor)) {
             return Decision::Done(Outcome::Refused(ErrorCode::ExpiredId.into()));
         }
@@ -400,8 +400,8 @@ impl Core {
             Lookup::Need(need) => return Decision::Need(need),
             Lookup::Refuse(code) => return Decision::Done(Outcome::Refused(code.into())),
         }
-        let is_duplicate_check = request.order.is_duplicate_check();
-        if let Some(prev) = request.order.prev
+        let is_duplicate_check = request.header.is_duplicate_check();
+        if let Some(prev) = request.header.prev
             && !is_duplicate_check
             && self.state.seq_of(prev).is_none()
             && !searches().any(|(_, _, prev_found)| prev_found)
@@ -414,7 +414,7 @@ impl Core {
             }
             Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
             // Checked after the rules, so that a non-member cannot discover a room by guessing heads.
-            _ if request.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_EXCEEDS_HEAD))),
+            _ if request.header.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_EXCEEDS_HEAD))),
             Ok(_) if is_duplicate_check => Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into())),
             Ok(body) => Decision::Admit(self.event(request, body, now_ms)),
             Err(Verdict::Need(need)) => Decision::Need(need),
@@ -424,13 +424,13 @@ impl Core {
 
     /// Both users may create their direct room. The second request succeeds without a new event.
     fn reopens_direct_room(&self, request: &RoomRequest) -> bool {
-        matches!(request.act, RoomCommand::Create { kind: RoomKind::Direct, .. })
+        matches!(request.command, RoomCommand::Create { kind: RoomKind::Direct, .. })
             && self.state.kind == Some(RoomKind::Direct)
             && self.state.members.role(request.user).is_some()
     }
 
     fn already_created(&self) -> Decision {
-        Decision::DoneAt(1, Outcome::Landed { seq: 1, ordinal: 0, at: self.state.recent(1).map_or(self.state.at, |e| e.at) })
+        Decision::DoneAt(1, Outcome::Committed { seq: 1, ordinal: 0, at: self.state.recent(1).map_or(self.state.at, |e| e.at) })
     }
 
     /// Responds once all events that are admitted so far are applied.
@@ -443,7 +443,7 @@ impl Core {
         for token in undecided.tokens() {
             let outcome = outcome.clone();
             if seq <= self.applied {
-                effects.push(Effect::Answer { token, outcome });
+                effects.push(Effect::Respond { token, outcome });
             } else {
                 let index = self.waiting.partition_point(|(at, ..)| *at <= seq);
                 self.waiting.insert(index, (seq, token, outcome));
@@ -464,9 +464,9 @@ impl Core {
         // Acknowledgements go first, so that a sender knows its message is committed before it receives the event.
         while self.waiting.front().is_some_and(|(seq, ..)| *seq <= self.applied) {
             let (_, token, outcome) = self.waiting.pop_front().expect("the queue is not empty");
-            effects.push(Effect::Answer { token, outcome });
+            effects.push(Effect::Respond { token, outcome });
         }
-        effects.push(Effect::Show(events));
+        effects.push(Effect::Broadcast(events));
     }
 
     /// The tokens of all requests that have no response yet.
@@ -488,5 +488,5 @@ enum Decision {
 }
 
 fn committed_outcome(event: &Event) -> Outcome {
-    Outcome::Landed { seq: event.seq, ordinal: event.ordinal, at: event.at }
+    Outcome::Committed { seq: event.seq, ordinal: event.ordinal, at: event.at }
 }

@@ -10,7 +10,7 @@ use super::validate::{limit, require};
 use crate::error::Refused;
 
 const PLAINTEXT: Refused =
-    Refused { code: ErrorCode::Forbidden, why: "this room is end-to-end encrypted; use a client that supports encryption" };
+    Refused { code: ErrorCode::Forbidden, reason: "this room is end-to-end encrypted; use a client that supports encryption" };
 const NOT_ENCRYPTED: &str = "this room is not end-to-end encrypted";
 
 /// Checks the content of a post or an edit; `None` is plaintext.

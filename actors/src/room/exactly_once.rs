@@ -21,10 +21,10 @@ pub enum Lookup {
 /// `searched` is the seq up to which history has already been searched.
 pub fn look_up(state: &State, request: &RoomRequest, searched: Option<u64>) -> Lookup {
     let user = request.user;
-    let cmid = request.order.cmid;
-    let prev = request.order.prev;
+    let cmid = request.header.cmid;
+    let prev = request.header.prev;
     let last_evicted = state.recent_first().map_or(state.head, |first| first - 1);
-    let (from, upto, by_key) = match &request.act {
+    let (from, upto, by_key) = match &request.command {
         // A join is idempotent, and a joining user cannot know the head. Its `prev` must still be searched for.
         RoomCommand::Join if prev.is_none() => return Lookup::Enough,
         // Only a room's first event can create it.
@@ -32,7 +32,7 @@ pub fn look_up(state: &State, request: &RoomRequest, searched: Option<u64>) -> L
         _ if cmid.0.get_version_num() == 8 => (last_evicted + 1, last_evicted, true),
         _ => match state.seq_of(cmid) {
             Some(seq) => (seq, seq, false),
-            None => (request.order.after + 1, state.indexed_first().map_or(state.head, |first| first - 1), false),
+            None => (request.header.after + 1, state.indexed_first().map_or(state.head, |first| first - 1), false),
         },
     };
     if by_key {
@@ -60,7 +60,7 @@ pub fn is_dropped(event: &Event, floor: u64) -> bool {
 
 /// Whether the event is the one that the request would produce. An erased event matches, because it keeps its cmid but not its body.
 pub fn is_same(event: &Event, request: &RoomRequest) -> bool {
-    event.user == request.user && (event.body == EventBody::Erased || request.act.produces(request.user, &event.body))
+    event.user == request.user && (event.body == EventBody::Erased || request.command.produces(request.user, &event.body))
 }
 
 #[cfg(test)]
@@ -90,9 +90,9 @@ mod tests {
     }
 
     #[track_caller]
-    fn check(sender: u8, after: u64, act: RoomCommand, expected: &str) {
-        let order = RequestHeader { id: 1, room: RoomId::default(), cmid: Cmid(Uuid::from_u128(7 << 76)), after, prev: None };
-        let actual = match look_up(&room(), &RoomRequest { token: 1, user: user(sender), order, act }, None) {
+    fn check(sender: u8, after: u64, command: RoomCommand, expected: &str) {
+        let header = RequestHeader { id: 1, room: RoomId::default(), cmid: Cmid(Uuid::from_u128(7 << 76)), after, prev: None };
+        let actual = match look_up(&room(), &RoomRequest { token: 1, user: user(sender), header, command }, None) {
             Lookup::Enough => "enough".to_owned(),
             Lookup::Need(Need::Search { from, upto, .. }) => format!("search {from}..={upto}"),
             Lookup::Need(need) => format!("{need:?}"),
@@ -132,9 +132,9 @@ mod tests {
             state.push_event(Arc::new(event), seq);
         };
         let like = |state: &State, seq: u64, searched: Option<u64>| {
-            let order = RequestHeader { id: 1, room: RoomId::default(), cmid: cmid(seq), after: 1, prev: None };
-            let act = RoomCommand::React { target: 1, emoji: "+".into(), on: true };
-            look_up(state, &RoomRequest { token: 1, user: user(2), order, act }, searched)
+            let header = RequestHeader { id: 1, room: RoomId::default(), cmid: cmid(seq), after: 1, prev: None };
+            let command = RoomCommand::React { target: 1, emoji: "+".into(), on: true };
+            look_up(state, &RoomRequest { token: 1, user: user(2), header, command }, searched)
         };
         (1..=15_000).for_each(|seq| push(&mut state, seq));
         assert!(matches!(like(&state, 99_999, None), Lookup::Enough));

@@ -21,20 +21,20 @@ const SEARCH_CHUNK_EVENTS: u64 = 500;
 
 pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fact, store::Error> {
     match need {
-        Need::Colleagues { workspace, users } => {
+        Need::WorkspaceMembers { workspace, users } => {
             // A negative result causes a permanent rejection, so it needs a fresh ownership confirmation by the workspace's owner.
-            let are = reader.are_members(workspace, &users, Confirmation::Lately).await?
+            let are = reader.are_members(workspace, &users, Confirmation::Recent).await?
                 || reader.are_members(workspace, &users, Confirmation::Now).await?;
-            Ok(Fact::Colleagues { workspace, users, are })
+            Ok(Fact::WorkspaceMembers { workspace, users, are })
         }
         // Confirms the grant that the slot is served under. A room of an older grant is told that it moved before it gets this fact.
-        Need::Ours => {
+        Need::Ownership => {
             if !reader.is_confirmed_local(room).await? {
                 // The table names another owner. During the wait the room reroutes its requests there, so no client sees this error.
                 tokio::time::sleep(MOVED_WAIT).await;
                 return Err(moved_error());
             }
-            Ok(Fact::Ours)
+            Ok(Fact::Ownership)
         }
         Need::Workspace { workspace, user } => {
             let (access, is_workspace) = reader.workspace(workspace, user).await?;
@@ -47,9 +47,9 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
             Ok(Fact::Target { seq, author, is_silent })
         }
         Need::Reactions { target, user } => Ok(Fact::Reactions(super::reactions::of_user(reader, room, target, user).await?)),
-        Need::People { users } => {
+        Need::Accounts { users } => {
             let known = try_join_all(users.iter().map(|user| reader.records.get(User::key_of(*user)))).await?.iter().all(Option::is_some);
-            Ok(Fact::People { users, known })
+            Ok(Fact::Accounts { users, known })
         }
         Need::Search { upto, user, cmid, by_key: true, .. } => {
             // An event whose key row is not projected yet is still in the tail.

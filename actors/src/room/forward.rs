@@ -59,9 +59,9 @@ impl Forwards {
         let slot = ctx.reader.slot(room);
         let deadline_ms = self.now_ms() + FORWARD_TIMEOUT_MS;
         let mut pending = self.pending.lock(room.as_bytes());
-        for Request { user, order, act, answering: responder } in requests {
-            ctx.peers.record_forward(slot, user, &act);
-            pending.add(slot, (user, order, act), responder, deadline_ms);
+        for Request { user, header, command, responder } in requests {
+            ctx.peers.record_forward(slot, user, &command);
+            pending.add(slot, (user, header, command), responder, deadline_ms);
         }
         self.send_due(&mut pending, ctx);
         if pending.has_unsent() {
@@ -111,21 +111,21 @@ impl Forwards {
         let table = ctx.ring.table();
         for due in pending.due(ctx.ring.node(), |slot| table.slots[usize::from(slot.0)].owner) {
             match due {
-                Due::Take { room, requests } => {
+                Due::HandleLocally { room, requests } => {
                     let local = requests.into_iter().map(|(request, responder)| Request {
                         user: request.user,
-                        order: request.order,
-                        act: request.act,
-                        answering: responder,
+                        header: request.header,
+                        command: request.command,
+                        responder,
                     });
                     ctx.submit_local(room, local.collect());
                 }
-                Due::Say { to, room, frames } => {
+                Due::Send { to, room, frames } => {
                     let mut frames = frames.into_iter();
                     for requests in frames.by_ref() {
                         metrics().forwarded.increment(requests.len() as u64);
                         let tracer = &ctx.subscribers.tracer;
-                        let followed = tracer.flags_for(requests.iter().map(|request| request.order.cmid));
+                        let followed = tracer.flags_for(requests.iter().map(|request| request.header.cmid));
                         let message = PeerMessage::Requests { room, requests, followed };
                         let is_sent = ctx.peers.send(to, &message);
                         let PeerMessage::Requests { requests, .. } = message else { unreachable!("built above") };
@@ -133,7 +133,7 @@ impl Forwards {
                             pending.mark_unsent(&requests);
                             break;
                         }
-                        requests.iter().for_each(|request| tracer.record_step(request.order.cmid, Step::Passed { to: to.0 }));
+                        requests.iter().for_each(|request| tracer.record_step(request.header.cmid, Step::Forwarded { to: to.0 }));
                     }
                     frames.for_each(|requests| pending.mark_unsent(&requests));
                 }

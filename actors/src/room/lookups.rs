@@ -17,29 +17,31 @@ pub fn workspace(facts: &Facts, workspace: RoomId, user: UserId) -> Check<(Works
 }
 
 /// Added users must have accounts, or a mistyped ID would stay a member for ever. Workspace members need no such check.
-pub fn require_accounts(facts: &Facts, users: &[UserId], why: &'static str) -> Check<()> {
+pub fn require_accounts(facts: &Facts, users: &[UserId], reason: &'static str) -> Check<()> {
     if users.is_empty() {
         return Ok(());
     }
     match facts.iter().find_map(|fact| match fact {
-        Fact::People { users: queried, known } if queried == users => Some(*known),
+        Fact::Accounts { users: queried, known } if queried == users => Some(*known),
         _ => None,
     }) {
         Some(true) => Ok(()),
-        Some(false) => refuse(Refused { code: ErrorCode::NotFound, why }),
-        None => Err(Verdict::Need(Need::People { users: users.to_vec() })),
+        Some(false) => refuse(Refused { code: ErrorCode::NotFound, reason }),
+        None => Err(Verdict::Need(Need::Accounts { users: users.to_vec() })),
     }
 }
 
 /// Errors: `not_found` if a user is not in the workspace, or the fact that must be fetched first.
 pub fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
     match facts.iter().find_map(|fact| match fact {
-        Fact::Colleagues { workspace: id, users: queried, are } if *id == workspace && *queried == users => Some(*are),
+        Fact::WorkspaceMembers { workspace: id, users: queried, are_members } if *id == workspace && *queried == users => {
+            Some(*are_members)
+        }
         _ => None,
     }) {
         Some(true) => Ok(()),
-        Some(false) => refuse(Refused { code: ErrorCode::NotFound, why: "the user is not a member of the channel's workspace" }),
-        None => Err(Verdict::Need(Need::Colleagues { workspace, users })),
+        Some(false) => refuse(Refused { code: ErrorCode::NotFound, reason: "the user is not a member of the channel's workspace" }),
+        None => Err(Verdict::Need(Need::WorkspaceMembers { workspace, users })),
     }
 }
 

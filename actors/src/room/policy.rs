@@ -14,7 +14,7 @@ pub use crate::restrictions::Explanation as Denial;
 use crate::restrictions::{Load, RestrictionSource};
 
 /// Stands for a [`Ruling::Deny`] in the core's outcome.
-pub(super) const DENIED: Refused = Refused { code: ErrorCode::Forbidden, why: "refused by moderation" };
+pub(super) const DENIED: Refused = Refused { code: ErrorCode::Forbidden, reason: "refused by moderation" };
 
 pub trait Policy: Send + Sync {
     /// Runs in the room's actor, so it must not block. After [`Review::Allow`] the event is submitted, but may still fail to commit.

@@ -71,9 +71,9 @@ impl Rooms {
                 && spelling != *emoji
                 && same(&spelling, emoji)
             {
-                let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: seq, prev: None };
-                let answering = Responder::to(Destination::Caller(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
-                requests.push(Request { user, order, act: RoomCommand::React { target, emoji: spelling, on: false }, answering });
+                let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: seq, prev: None };
+                let responder = Responder::to(Destination::Caller(oneshot::channel().0), room, header.cmid, self.subscribers.clone());
+                requests.push(Request { user, header, command: RoomCommand::React { target, emoji: spelling, on: false }, responder });
             }
         }
         Ok(requests)

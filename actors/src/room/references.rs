@@ -16,8 +16,8 @@ pub fn reference_to(cmid: Cmid) -> u64 {
 }
 
 /// Replaces the references that `seq_of` knows. Returns whether none remains.
-pub fn resolve_references(act: &mut RoomCommand, mut seq_of: impl FnMut(u64) -> Option<u64>) -> bool {
-    let targets = match act {
+pub fn resolve_references(command: &mut RoomCommand, mut seq_of: impl FnMut(u64) -> Option<u64>) -> bool {
+    let targets = match command {
         RoomCommand::Post { reply, origin: Some(_), .. } => [reply.as_mut(), None],
         RoomCommand::PostMessage(message) if message.origin.is_some() => {
             let message = &mut **message;
@@ -36,6 +36,6 @@ pub fn resolve_references(act: &mut RoomCommand, mut seq_of: impl FnMut(u64) -> 
 }
 
 /// Resolves references to the messages that the room has indexed, admitted or applied.
-pub(super) fn resolve(state: &State, act: &mut RoomCommand) {
-    resolve_references(act, |reference| state.imported().find(|(_, cmid)| reference_to(*cmid) == reference).map(|(seq, _)| seq));
+pub(super) fn resolve(state: &State, command: &mut RoomCommand) {
+    resolve_references(command, |reference| state.imported().find(|(_, cmid)| reference_to(*cmid) == reference).map(|(seq, _)| seq));
 }

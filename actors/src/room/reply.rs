@@ -54,7 +54,7 @@ impl Destination {
             }
             Self::Node { node, token } => {
                 let outcome = match result {
-                    Ok(committed) => peer::Outcome::Landed(committed),
+                    Ok(committed) => peer::Outcome::Committed(committed),
                     // The entry node still holds the request and resends it.
                     Err(refusal) if refusal.code == ErrorCode::Unavailable => peer::Outcome::Moved,
                     Err(refusal) => peer::Outcome::Refused(refusal),
@@ -126,18 +126,18 @@ impl Responder {
             return None;
         }
         self.finish(match outcome {
-            Outcome::Landed { seq, ordinal, at } => Ok(rest::Committed { room: self.room, cmid: self.cmid, seq, ordinal, at }),
+            Outcome::Committed { seq, ordinal, at } => Ok(rest::Committed { room: self.room, cmid: self.cmid, seq, ordinal, at }),
             Outcome::Refused(refused) => Err(refused.refusal(0)),
         })
     }
-    pub fn refuse(mut self, why: impl Into<Refused>, retry_after_ms: Option<u32>) {
-        self.send_refusal(why.into(), retry_after_ms);
+    pub fn refuse(mut self, reason: impl Into<Refused>, retry_after_ms: Option<u32>) {
+        self.send_refusal(reason.into(), retry_after_ms);
     }
 
     /// Like [`Self::into_response`], for an outcome that a remote owner decided.
     pub fn relay(mut self, outcome: peer::Outcome) -> Option<AddressedResponse> {
         match outcome {
-            peer::Outcome::Landed(committed) => self.finish(Ok(committed)),
+            peer::Outcome::Committed(committed) => self.finish(Ok(committed)),
             peer::Outcome::Refused(refusal) => self.finish(Err(refusal)),
             peer::Outcome::Moved => None,
         }
@@ -180,7 +180,7 @@ impl Responder {
         // A forwarded request is counted by its entry node.
         if self.is_local() {
             metrics().record_request(refused, self.received_at.elapsed());
-            self.subscribers.tracer.record_step(self.cmid, Step::Answered { refused });
+            self.subscribers.tracer.record_step(self.cmid, Step::Responded { refused });
         }
         self.destination.take()
     }

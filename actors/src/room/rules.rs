@@ -37,8 +37,8 @@ pub type Check<T> = Result<T, Verdict>;
 /// The client claims a head above the room's: another room's head, or a forged one.
 pub const AFTER_EXCEEDS_HEAD: &str = "field `after`: exceeds the room's head";
 
-pub fn refuse<T>(why: impl Into<Refused>) -> Check<T> {
-    Err(Verdict::Refuse(why.into()))
+pub fn refuse<T>(reason: impl Into<Refused>) -> Check<T> {
+    Err(Verdict::Refuse(reason.into()))
 }
 
 /// What the rules consult besides the room.
@@ -77,7 +77,7 @@ struct Evaluation<'a> {
 impl Evaluation<'_> {
     fn event(&self) -> Check<EventBody> {
         let Self { state, facts, request, user: sender, .. } = *self;
-        match &request.act {
+        match &request.command {
             RoomCommand::Create { kind, settings, members } => self.create(*kind, settings, members),
             RoomCommand::Post { text, reply, origin } => {
                 self.post(Message { text: text.clone(), reply: *reply, origin: origin.clone(), ..Default::default() })
@@ -137,7 +137,7 @@ impl Evaluation<'_> {
                 self.require_system()?;
                 require(*through <= state.head && *ordinal <= state.ordinal, "the floor must not exceed the room's head")?;
                 if *through <= state.floor {
-                    return refuse(Refused { code: ErrorCode::OutOfOrder, why: "the floor has risen; read it again" });
+                    return refuse(Refused { code: ErrorCode::OutOfOrder, reason: "the floor has risen; read it again" });
                 }
                 Ok(EventBody::HistoryDropped { after: state.floor, through: *through, ordinal: *ordinal })
             }
@@ -184,7 +184,7 @@ impl Evaluation<'_> {
             }
             RoomCommand::DeleteRoom => {
                 self.allow(Action::DeleteRoom)?;
-                Ok(EventBody::RoomDeleted { workspace: state.settings.workspace.unwrap_or(request.order.room) })
+                Ok(EventBody::RoomDeleted { workspace: state.settings.workspace.unwrap_or(request.header.room) })
             }
         }
     }
@@ -239,15 +239,15 @@ impl Evaluation<'_> {
     fn subject<'a>(&self, action: Action, added: &'a [UserId]) -> Subject<'a> {
         let state = self.state;
         let user = self.user;
-        let room = self.request.order.room;
-        let workspace = match &self.request.act {
+        let room = self.request.header.room;
+        let workspace = match &self.request.command {
             RoomCommand::Create { settings, .. } => settings.workspace,
             _ if state.kind == Some(RoomKind::Workspace) => Some(room),
             _ => state.settings.workspace,
         };
         let is_direct = state.kind == Some(RoomKind::Direct);
         let peer = if is_direct { state.members.iter().find_map(|(other, _)| authz::peer(user, other)) } else { None };
-        Subject { user, room, workspace, action, peer, added, cmid: Some(self.request.order.cmid) }
+        Subject { user, room, workspace, action, peer, added, cmid: Some(self.request.header.cmid) }
     }
 
     fn require(&self, action: Action, context: Context, added: &[UserId]) -> Check<()> {
@@ -332,7 +332,7 @@ impl Evaluation<'_> {
         }
         if !message.attachments.is_empty() && message.origin.is_none() {
             if self.is_viewer() {
-                return refuse(Refused { code: ErrorCode::Forbidden, why: "field `attachments`: only members can attach files" });
+                return refuse(Refused { code: ErrorCode::Forbidden, reason: "field `attachments`: only members can attach files" });
             }
             // The files may have been uploaded before the room's type denied that.
             self.allow(Action::Upload)?;
@@ -346,7 +346,7 @@ impl Evaluation<'_> {
         if mention::mentions_all(text) && !self.is_allowed(Action::MentionAll)? {
             return refuse(Refused {
                 code: ErrorCode::Forbidden,
-                why: "field `text`: your role does not allow @here or @channel in this room",
+                reason: "field `text`: your role does not allow @here or @channel in this room",
             });
         }
         Ok(())
@@ -412,12 +412,15 @@ impl Evaluation<'_> {
             self.require(Action::ChangeSettings, Context { archived: false, ..self.context()? }, &[])?;
         }
         if settings.workspace != current.workspace {
-            return refuse(Refused { code: ErrorCode::Forbidden, why: "field `settings.workspace`: must repeat the room's current value" });
+            return refuse(Refused {
+                code: ErrorCode::Forbidden,
+                reason: "field `settings.workspace`: must repeat the room's current value",
+            });
         }
         // The cascade only toggles `archived`. Any other difference is a user's concurrent change, which it must not overwrite.
-        let is_cascade = self.user == UserId::SYSTEM && matches!(self.request.act, RoomCommand::Settings { .. });
+        let is_cascade = self.user == UserId::SYSTEM && matches!(self.request.command, RoomCommand::Settings { .. });
         if is_cascade && *settings != (RoomSettings { archived: !current.archived, ..current.clone() }) {
-            return refuse(Refused { code: ErrorCode::OutOfOrder, why: "the settings have changed; read them again" });
+            return refuse(Refused { code: ErrorCode::OutOfOrder, reason: "the settings have changed; read them again" });
         }
         validate::settings(self.kind()?, settings)?;
         Ok(EventBody::Settings(settings.clone()))
@@ -426,7 +429,7 @@ impl Evaluation<'_> {
     fn create(&self, kind: RoomKind, settings: &RoomSettings, others: &[UserId]) -> Check<EventBody> {
         let Self { state, facts, request, .. } = *self;
         // Checked first, so that the response does not reveal whether the two users have a direct room.
-        require(kind == RoomKind::Direct || !request.order.room.is_direct(), "field `room`: this id is reserved for a direct room")?;
+        require(kind == RoomKind::Direct || !request.header.room.is_direct(), "field `room`: this id is reserved for a direct room")?;
         if state.kind.is_some() {
             return refuse(ErrorCode::IdConflict);
         }
@@ -443,7 +446,7 @@ impl Evaluation<'_> {
         }
         if kind == RoomKind::Direct {
             require(members.len() <= 2, "field `members`: a direct room has one other member")?;
-            require(is_direct(request.order.room, &members), "field `room`: the id of a direct room is derived from its two users")?;
+            require(is_direct(request.header.room, &members), "field `room`: the id of a direct room is derived from its two users")?;
             require(settings.name.is_empty(), "field `settings.name`: a direct room has no name")?;
         }
         if let Some(id) = settings.workspace {

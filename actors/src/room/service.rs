@@ -13,7 +13,7 @@ use crate::history::Reader;
 use crate::journal::SlotMessage;
 use crate::limits::admission::{Admission, QueueFull};
 use crate::limits::full_disk::{FullDisk, is_removal};
-use crate::limits::{OVERLOADED, RETRY_MS, RETRY_NODE_MS, may_give_way, weight};
+use crate::limits::{OVERLOADED, RETRY_MS, RETRY_NODE_MS, is_sheddable, weight};
 use crate::room::forward::Forwards;
 use crate::room::memory::RoomMemory;
 use crate::room::policy::Policy;
@@ -46,7 +46,7 @@ impl Rooms {
     /// Admission control, on the entry node and on the owner. Gives the responder its permit, or responds `busy` and returns `None`.
     pub(crate) fn admit(&self, room: RoomId, command: &RoomCommand, mut responder: Responder) -> Option<Responder> {
         let is_reaction = matches!(command, RoomCommand::React { .. });
-        if may_give_way(command)
+        if is_sheddable(command)
             && let Err(retry_ms) = self.subscribers.admit(room, is_reaction)
         {
             metrics().overload_refusals.increment(1);
@@ -94,14 +94,14 @@ impl Rooms {
     pub fn submit_local(&self, room: RoomId, mut requests: Vec<Request>) {
         if self.full_disk.is_paused() {
             let code = ErrorCode::ReadOnly;
-            for request in requests.extract_if(.., |request| !is_removal(&request.act)) {
-                request.answering.refuse(Refused { code, why: code.sentence() }, None);
+            for request in requests.extract_if(.., |request| !is_removal(&request.command)) {
+                request.responder.refuse(Refused { code, reason: code.sentence() }, None);
             }
             if requests.is_empty() {
                 return;
             }
         }
-        requests.iter_mut().for_each(|request| request.answering.start_commit());
+        requests.iter_mut().for_each(|request| request.responder.start_commit());
         self.send_to_room(room, RoomMessage::Requests(requests));
     }
     /// Reroutes the requests that were queued for a room that has moved.

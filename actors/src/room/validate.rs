@@ -48,10 +48,10 @@ fn is_unprintable(c: char) -> bool {
     c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-pub fn limit(size: usize, max: usize, why: &'static str) -> Result<(), Refused> {
-    if size > max { Err(Refused { code: ErrorCode::TooLong, why }) } else { Ok(()) }
+pub fn limit(size: usize, max: usize, reason: &'static str) -> Result<(), Refused> {
+    if size > max { Err(Refused { code: ErrorCode::TooLong, reason }) } else { Ok(()) }
 }
 
-pub fn require(holds: bool, why: &'static str) -> Result<(), Refused> {
-    if holds { Ok(()) } else { Err(Refused::bad(why)) }
+pub fn require(holds: bool, reason: &'static str) -> Result<(), Refused> {
+    if holds { Ok(()) } else { Err(Refused::bad(reason)) }
 }

@@ -47,8 +47,8 @@ impl MessageBatches {
 
 fn size_bound(message: &PeerMessage) -> usize {
     match message {
-        PeerMessage::Seen { rooms, .. } => MESSAGE_BYTES_MAX + rooms.len() * ROOM_ID_BYTES,
-        PeerMessage::Follow { view: Some(view), .. } | PeerMessage::Following { view, .. } => {
+        PeerMessage::Presence { rooms, .. } => MESSAGE_BYTES_MAX + rooms.len() * ROOM_ID_BYTES,
+        PeerMessage::Subscribe { view: Some(view), .. } | PeerMessage::Subscribed { view, .. } => {
             MESSAGE_BYTES_MAX + VIEW_BYTES_MAX + view.settings.name.len() + view.settings.topic.len()
         }
         _ => MESSAGE_BYTES_MAX,
@@ -67,7 +67,7 @@ mod tests {
 
     fn status(rooms: usize) -> PeerMessage {
         let rooms = vec![RoomId::default(); rooms];
-        PeerMessage::Seen { user: UserId::default(), status: Status::Invisible, last_seen: Some(u64::MAX), rooms }
+        PeerMessage::Presence { user: UserId::default(), status: Status::Invisible, last_seen: Some(u64::MAX), rooms }
     }
 
     #[test]
@@ -87,11 +87,11 @@ mod tests {
         let messages = [
             status(0),
             status(1_000),
-            PeerMessage::Unfollow { room },
+            PeerMessage::Unsubscribe { room },
             PeerMessage::Online { room, count },
             PeerMessage::Viewers { room, count },
-            PeerMessage::Told { room, event: ServerEvent::Online(Online { room, count }), except: None },
-            PeerMessage::Told { room, event: ServerEvent::Viewers(Viewers { room, count }), except: None },
+            PeerMessage::Ephemeral { room, event: ServerEvent::Online(Online { room, count }), except: None },
+            PeerMessage::Ephemeral { room, event: ServerEvent::Viewers(Viewers { room, count }), except: None },
         ];
         assert!(messages.iter().all(|message| to_msgpack(message).len() <= size_bound(message)));
     }

@@ -18,8 +18,8 @@ const TTL_MS: u64 = 10_000;
 pub struct ForwardedChanges(HashMap<UserId, Vec<(SlotId, u64)>>);
 
 /// The users whose membership a request of `sender` can change.
-pub fn affected_users(sender: UserId, act: &RoomCommand) -> Vec<UserId> {
-    match act {
+pub fn affected_users(sender: UserId, command: &RoomCommand) -> Vec<UserId> {
+    match command {
         RoomCommand::Join | RoomCommand::Leave => vec![sender],
         RoomCommand::Invite { user } | RoomCommand::Kick { user } | RoomCommand::Role { user, .. } => vec![*user],
         RoomCommand::Create { members, .. } => members.iter().copied().chain([sender]).collect(),

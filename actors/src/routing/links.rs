@@ -103,7 +103,7 @@ impl Peers {
         self.with_link(to, |link| {
             // The position reports a waiting batch as lost, so it must not arrive.
             link.batch = Batch::default();
-            if self.say(to, link.ledger.position(now_ms).into_begin()) {
+            if self.transmit(to, link.ledger.position(now_ms).into_begin()) {
                 link.ledger.on_begin_sent();
             }
         });
@@ -124,10 +124,13 @@ impl Peers {
     /// Sends a message, ordered after earlier ones to the same node. `false`: it was not sent and will never arrive.
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
         let bytes = to_msgpack(message);
-        let is_for_connections = matches!(message, PeerMessage::Send { .. } | PeerMessage::Enter { .. } | PeerMessage::Exit { .. });
+        let is_for_connections = matches!(
+            message,
+            PeerMessage::Send { .. } | PeerMessage::SubscribeConnections { .. } | PeerMessage::UnsubscribeConnections { .. }
+        );
         self.with_link(to, |link| match message {
             _ if is_for_connections && link.withholds(message) => false,
-            PeerMessage::Answered { .. } | PeerMessage::Send { .. } | PeerMessage::Told { .. } | PeerMessage::Detached { .. } => {
+            PeerMessage::Outcomes { .. } | PeerMessage::Send { .. } | PeerMessage::Ephemeral { .. } | PeerMessage::Detached { .. } => {
                 self.send_with_batch(to, link, bytes, |log| changes_of(message, log))
             }
             _ => self.send_on(to, link, bytes, |log| changes_of(message, log)),
@@ -147,7 +150,7 @@ impl Peers {
             let is_added = !link.withholds(&message) && self.add_to_batch(to, link, &message, bytes);
             // A connection has few requests in flight, so a series of them must not wait at every step.
             if is_added && link.last_answered.replace(connection) == Some(connection) {
-                self.say_batch(to, link);
+                self.transmit_batch(to, link);
             }
         });
     }
@@ -185,7 +188,7 @@ impl Peers {
             return self.send_on(to, link, bytes, |log| changes_of(message, log));
         }
         if !link.batch.fits(&bytes) {
-            self.say_batch(to, link);
+            self.transmit_batch(to, link);
         }
         if link.batch.is_empty() {
             link.ledger.count_sent();
@@ -197,12 +200,12 @@ impl Peers {
 
     /// Sends the node's batch without further delay.
     pub(crate) fn send_batch(&self, to: NodeId) {
-        self.with_link(to, |link| self.say_batch(to, link));
+        self.with_link(to, |link| self.transmit_batch(to, link));
     }
 
     pub(crate) fn send_all_batches(&self) {
         *self.links.all_sent_at.lock() = Some(Instant::now());
-        self.links.by_node.read().iter().for_each(|(node, link)| _ = self.say_batch(*node, &mut link.lock()));
+        self.links.by_node.read().iter().for_each(|(node, link)| _ = self.transmit_batch(*node, &mut link.lock()));
     }
 
     /// Like [`Self::send`].
@@ -231,10 +234,10 @@ impl Peers {
     }
 
     fn send_on(&self, to: NodeId, link: &mut Link, message: Bytes, log_changes: impl FnOnce(&mut dyn FnMut(TopicChange))) -> bool {
-        self.say_batch(to, link);
+        self.transmit_batch(to, link);
         link.ledger.count_sent();
         log_changes(&mut |change| link.ledger.log(change));
-        self.say(to, message)
+        self.transmit(to, message)
     }
 
     /// Like `send_on`, for a message that may be part of a batch.
@@ -244,15 +247,15 @@ impl Peers {
         }
         log_changes(&mut |change| link.ledger.log(change));
         link.batch.push(message);
-        self.say_batch(to, link)
+        self.transmit_batch(to, link)
     }
 
-    fn say_batch(&self, to: NodeId, link: &mut Link) -> bool {
+    fn transmit_batch(&self, to: NodeId, link: &mut Link) -> bool {
         link.last_answered = None;
-        link.batch.take().is_some_and(|frame| self.say(to, frame))
+        link.batch.take().is_some_and(|frame| self.transmit(to, frame))
     }
 
-    fn say(&self, to: NodeId, message: Bytes) -> bool {
-        self.transport.get().is_some_and(|transport| transport.say(to, message))
+    fn transmit(&self, to: NodeId, message: Bytes) -> bool {
+        self.transport.get().is_some_and(|transport| transport.send_message(to, message))
     }
 }

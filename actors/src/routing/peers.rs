@@ -112,7 +112,7 @@ impl Peers {
 
     /// Sends a room's snapshot to its new owner, unless the handover budget is used up.
     pub(crate) fn send_room_snapshot(&self, to: NodeId, room: RoomId, state: RoomSnapshot) {
-        let message = to_msgpack(&PeerMessage::Awake { room, state });
+        let message = to_msgpack(&PeerMessage::RoomHandover { room, state });
         let now = Instant::now();
         if self.handover_budget.lock().get_or_insert_with(|| HandoverBudget::new(now)).try_spend(message.len(), now) {
             self.send_bytes(to, message);
@@ -151,7 +151,7 @@ impl Peers {
     }
     async fn call<Response: DeserializeOwned>(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<Response> {
         self.send_batch(to);
-        let response = self.transport.get()?.ask(to, request, timeout).await?;
+        let response = self.transport.get()?.send_request(to, request, timeout).await?;
         from_msgpack(&response).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()
     }
 
@@ -179,8 +179,8 @@ impl Peers {
     }
 
     /// Must be called before a request is forwarded to the owner of `slot`.
-    pub(crate) fn record_forward(&self, slot: SlotId, sender: UserId, act: &RoomCommand) {
-        for user in affected_users(sender, act) {
+    pub(crate) fn record_forward(&self, slot: SlotId, sender: UserId, command: &RoomCommand) {
+        for user in affected_users(sender, command) {
             self.forwarded_changes.lock().record(user, slot, self.uptime.elapsed_ms());
         }
     }
@@ -196,14 +196,14 @@ impl Peers {
         self.transport.get().is_some()
     }
     pub(crate) fn reachable_nodes(&self) -> Vec<NodeId> {
-        self.transport.get().map(|transport| transport.up()).unwrap_or_default()
+        self.transport.get().map(|transport| transport.reachable_nodes()).unwrap_or_default()
     }
     /// For how long a node that owns slots has been unreachable, or 0.
     pub(crate) fn unreachable_seconds(&self, owner: NodeId) -> u32 {
         self.unreachable_owners.lock().seconds(owner)
     }
     pub(crate) fn set_table_version(&self, version: u64) {
-        self.transport.get().inspect(|transport| transport.knows_table(version));
+        self.transport.get().inspect(|transport| transport.set_table_version(version));
     }
 
     /// Returns the ID under which this node refers to another node's connection.
@@ -231,16 +231,16 @@ impl Peers {
 
 impl LinkHandler for Peers {
     /// The peer is evidently up, so it is dialled at once. Resynchronisation waits for its `Begin` message.
-    fn arrived(&self, from: SenderInfo) {
+    fn on_connected(&self, from: SenderInfo) {
         self.transport.get().inspect(|transport| transport.call(from.node));
     }
-    fn said(&self, message: ReceivedMessage) {
+    fn on_message(&self, message: ReceivedMessage) {
         self.dispatch(LinkEvent::Message(message));
     }
-    fn asked(&self, request: ReceivedRequest) {
+    fn on_request(&self, request: ReceivedRequest) {
         self.dispatch(LinkEvent::Request(request));
     }
-    fn gone(&self, from: SenderInfo) {
+    fn on_disconnected(&self, from: SenderInfo) {
         self.dispatch(LinkEvent::InboundEnded(from.node));
     }
 }
@@ -250,7 +250,7 @@ impl ConnectionObserver for Peers {
         self.unreachable_owners.lock().forget(node);
         self.dispatch(LinkEvent::OutboundUp(node));
     }
-    fn away(&self, node: NodeId) {
+    fn on_unreachable(&self, node: NodeId) {
         // Waits for a start that is in progress.
         drop(self.buffered.lock());
         self.ledger(node, Ledger::on_outbound_ended);

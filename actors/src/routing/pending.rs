@@ -36,9 +36,9 @@ struct Waiting<A> {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Due<A> {
     /// Send the frames to `to`, in order. After a failure, pass the rest to [`mark_unsent`](Pending::mark_unsent).
-    Say { to: NodeId, room: RoomId, frames: Vec<Vec<Forwarded>> },
+    Send { to: NodeId, room: RoomId, frames: Vec<Vec<Forwarded>> },
     /// The room is local now: handle the requests here.
-    Take { room: RoomId, requests: Vec<(Forwarded, A)> },
+    HandleLocally { room: RoomId, requests: Vec<(Forwarded, A)> },
 }
 
 impl<A> Pending<A> {
@@ -48,9 +48,9 @@ impl<A> Pending<A> {
     }
 
     /// Adds an unsent request. `deadline_ms` must not decrease from call to call.
-    pub fn add(&mut self, slot: SlotId, (user, order, act): (UserId, RequestHeader, RoomCommand), responder: A, deadline_ms: u64) {
+    pub fn add(&mut self, slot: SlotId, (user, header, command): (UserId, RequestHeader, RoomCommand), responder: A, deadline_ms: u64) {
         self.last_token += 1;
-        let request = Forwarded { token: self.last_token, user, order, act };
+        let request = Forwarded { token: self.last_token, user, header, command };
         self.waiting.insert(self.last_token, Waiting { slot, request, responder, to: NodeId(0), deadline_ms });
         self.unsent.insert(self.last_token);
     }
@@ -99,11 +99,11 @@ impl<A> Pending<A> {
         for token in std::mem::take(&mut self.unsent) {
             let Some(waiting) = self.waiting.get_mut(&token) else { continue };
             waiting.to = owner(waiting.slot);
-            rooms.entry(waiting.request.order.room).or_insert((waiting.to, Vec::new())).1.push(token);
+            rooms.entry(waiting.request.header.room).or_insert((waiting.to, Vec::new())).1.push(token);
         }
         let due = rooms.into_iter().map(|(room, (to, tokens))| match to == local_node {
-            true => Due::Take { room, requests: tokens.iter().filter_map(|token| self.remove(*token)).collect() },
-            false => Due::Say { to, room, frames: split_into_frames(tokens.iter().map(|token| self.waiting[token].request.clone())) },
+            true => Due::HandleLocally { room, requests: tokens.iter().filter_map(|token| self.remove(*token)).collect() },
+            false => Due::Send { to, room, frames: split_into_frames(tokens.iter().map(|token| self.waiting[token].request.clone())) },
         });
         due.collect()
     }
@@ -118,11 +118,11 @@ fn split_into_frames(requests: impl Iterator<Item = Forwarded>) -> Vec<Vec<Forwa
     let mut frames: Vec<Vec<Forwarded>> = Vec::new();
     let mut bytes = 0;
     for request in requests {
-        bytes += weight(&request.act);
+        bytes += weight(&request.command);
         match frames.last_mut().filter(|_| bytes <= FRAME_BYTES) {
             Some(frame) => frame.push(request),
             None => {
-                bytes = weight(&request.act);
+                bytes = weight(&request.command);
                 frames.push(vec![request]);
             }
         }
@@ -141,15 +141,15 @@ mod tests {
         for (n, text) in texts.iter().enumerate() {
             let room = RoomId::from_bytes([n as u8 % 2; 16]);
             let order = RequestHeader { id: 1, room, cmid: Default::default(), after: 0, prev: None };
-            let act = RoomCommand::Post { text: (*text).into(), reply: None, origin: None };
-            pending.add(SlotId(n as u16 % 2), (UserId::default(), order, act), n, n as u64);
+            let command = RoomCommand::Post { text: (*text).into(), reply: None, origin: None };
+            pending.add(SlotId(n as u16 % 2), (UserId::default(), order, command), n, n as u64);
         }
         pending
     }
     fn sent(due: Vec<Due<usize>>) -> Vec<(u64, Vec<Vec<u64>>)> {
         let sent = due.into_iter().filter_map(|due| match due {
-            Due::Say { to, frames, .. } => Some((to.0, frames.iter().map(|frame| frame.iter().map(|r| r.token).collect()).collect())),
-            Due::Take { .. } => None,
+            Due::Send { to, frames, .. } => Some((to.0, frames.iter().map(|frame| frame.iter().map(|r| r.token).collect()).collect())),
+            Due::HandleLocally { .. } => None,
         });
         sent.collect()
     }
@@ -173,14 +173,14 @@ mod tests {
     fn requests_for_a_room_that_became_local_are_handed_back() {
         let mut pending = pending(&["a", "b", "c"]);
         let due = pending.due(LOCAL, |slot| if slot == SlotId(0) { LOCAL } else { NodeId(2) });
-        assert!(matches!(&due[0], Due::Take { requests, .. } if requests.iter().map(|(_, responder)| *responder).eq([0, 2])));
+        assert!(matches!(&due[0], Due::HandleLocally { requests, .. } if requests.iter().map(|(_, responder)| *responder).eq([0, 2])));
         assert_eq!((sent(due), pending.complete(1)), (vec![(2, vec![vec![2]])], None));
     }
 
     #[test]
     fn unsent_requests_are_resent_until_completed_or_expired() {
         let mut pending = pending(&["a", "b", "c", "d"]);
-        let Due::Say { frames, .. } = pending.due(LOCAL, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
+        let Due::Send { frames, .. } = pending.due(LOCAL, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
         pending.complete(1);
         pending.mark_unsent(&frames[0]);
         assert_eq!(sent(pending.due(LOCAL, |_| NodeId(2))), [(2, vec![vec![3]])]);
@@ -191,10 +191,10 @@ mod tests {
     #[test]
     fn response_to_a_previous_process_matches_no_request() {
         let mut previous = pending(&["a", "b"]);
-        let Due::Say { frames, .. } = previous.due(LOCAL, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
+        let Due::Send { frames, .. } = previous.due(LOCAL, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
         let mut pending = Pending::new(1 << 40);
-        let Forwarded { user, order, act, .. } = frames[0][0].clone();
-        pending.add(SlotId(0), (user, order, act), 7, 9);
+        let Forwarded { user, header, command, .. } = frames[0][0].clone();
+        pending.add(SlotId(0), (user, header, command), 7, 9);
         assert_eq!(pending.complete(frames[0][0].token), None);
         assert_eq!(pending.complete((1 << 40) + 1), Some(7));
     }

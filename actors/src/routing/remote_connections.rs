@@ -18,18 +18,18 @@ pub struct RemoteConnections(RwLock<Vec<NodeId>>);
 impl RemoteConnections {
     /// Panics: if the connection does not fit in `2^10` workers of `2^22` connections.
     pub fn local_id(&self, node: NodeId, connection: ConnectionId) -> ConnectionId {
-        let ConnectionId { lot: worker, generation, index } = connection;
+        let ConnectionId { worker, generation, index } = connection;
         assert!(worker < 1 << WORKER_BITS && index < 1 << INDEX_BITS, "{connection:?} is out of range for a local connection");
-        ConnectionId { lot: REMOTE_FLAG | self.node_index(node), generation, index: u32::from(worker) << INDEX_BITS | index }
+        ConnectionId { worker: REMOTE_FLAG | self.node_index(node), generation, index: u32::from(worker) << INDEX_BITS | index }
     }
 
     pub fn resolve(&self, connection: ConnectionId) -> Option<(NodeId, ConnectionId)> {
-        let ConnectionId { lot: worker, generation, index } = connection;
+        let ConnectionId { worker, generation, index } = connection;
         if worker & REMOTE_FLAG == 0 {
             return None;
         }
         let node = self.0.read()[usize::from(worker & !REMOTE_FLAG)];
-        Some((node, ConnectionId { lot: (index >> INDEX_BITS) as u16, generation, index: index & ((1 << INDEX_BITS) - 1) }))
+        Some((node, ConnectionId { worker: (index >> INDEX_BITS) as u16, generation, index: index & ((1 << INDEX_BITS) - 1) }))
     }
 
     fn node_index(&self, node: NodeId) -> u16 {
@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn remote_ids_round_trip_and_differ_from_local_ids() {
-        let (remote, local) = (RemoteConnections::default(), ConnectionId { lot: 1_023, generation: 7, index: (1 << 22) - 1 });
+        let (remote, local) = (RemoteConnections::default(), ConnectionId { worker: 1_023, generation: 7, index: (1 << 22) - 1 });
         let (a, b) = (remote.local_id(NodeId(3), local), remote.local_id(NodeId(9), local));
         assert_ne!(a, b);
         assert_eq!(remote.resolve(a), Some((NodeId(3), local)));

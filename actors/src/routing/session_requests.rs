@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn each_request_completes_or_fails_exactly_once() {
-        let connection = |index| ConnectionId { lot: 0, generation: 0, index };
+        let connection = |index| ConnectionId { worker: 0, generation: 0, index };
         let mut requests = PendingSessionRequests::default();
         for (index, owner) in [(1, 1), (2, 2), (3, 2), (4, 1)] {
             requests.add(connection(index), 7, NodeId(owner), 10 * u64::from(index));

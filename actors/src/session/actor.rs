@@ -27,8 +27,8 @@ pub enum SessionMessage {
     Attach {
         attachment: Attachment,
         /// The connection is reattaching and already has its rooms.
-        again: bool,
-        answer: oneshot::Sender<Vec<SessionRoom>>,
+        is_reattach: bool,
+        response: oneshot::Sender<Vec<SessionRoom>>,
     },
     /// Returns the room list without attaching a connection, for REST.
     Rooms {
@@ -36,9 +36,9 @@ pub enum SessionMessage {
     },
     Event(Input),
     /// A client event. The core responds to it, or `owed` does when it is dropped.
-    Said {
+    ClientInput {
         input: Input,
-        owed: Option<PendingResponse>,
+        pending_response: Option<PendingResponse>,
     },
     /// Writes the unsaved state, and responds whether the store accepted all of it.
     Save {
@@ -46,7 +46,7 @@ pub enum SessionMessage {
     },
     Tick,
     /// Passivates the actor if it is still idle.
-    Park,
+    Passivate,
     /// A change that was made elsewhere may have been missed: read the user's rows again.
     Reload,
     /// The session has moved: cache its snapshot for the new owner and stop. The sender is dropped once the snapshot is available.
@@ -112,10 +112,10 @@ impl Actor for SessionActor {
         let ctx = &state.ctx;
         let user = state.user;
         ctx.init_ownership();
-        ctx.homes.wait_for_handover(ctx.router.session_slot(user)).await;
-        state.generation = ctx.asleep.generation_for(user);
+        ctx.ownership.wait_for_handover(ctx.router.session_slot(user)).await;
+        state.generation = ctx.snapshots.generation_for(user);
         let snapshot = ctx.take_snapshot(user, state.grant);
-        state.is_from_snapshot = snapshot.as_ref().is_some_and(|snapshot| snapshot.told.is_some());
+        state.is_from_snapshot = snapshot.as_ref().is_some_and(|snapshot| snapshot.room_updates.is_some());
         let mut tries = 0;
         let loaded = loop {
             match load::load(ctx, user, snapshot.clone()).await {
@@ -153,24 +153,24 @@ impl Actor for SessionActor {
 
     // This future is part of every session's memory and is copied per message, so its large and rare branches are boxed.
     async fn handle(&self, myself: ActorRef<SessionMessage>, message: SessionMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
-        if !matches!(message, SessionMessage::Tick | SessionMessage::Park) {
+        if !matches!(message, SessionMessage::Tick | SessionMessage::Passivate) {
             state.last_used = Instant::now();
         }
         match message {
             // The session has moved and is about to get `Leave`. The caller retries at the new owner.
-            SessionMessage::Attach { answer, .. } if !state.ctx.router.owns_session(state.user, state.grant) => drop(answer),
-            SessionMessage::Attach { attachment, again, answer } => {
+            SessionMessage::Attach { response, .. } if !state.ctx.router.owns_session(state.user, state.grant) => drop(response),
+            SessionMessage::Attach { attachment, is_reattach, response } => {
                 let rooms = state.core().rooms();
                 // The rooms decide who may see the user's presence, so they are set before it is published.
                 let counts = state.ctx.presence.set_rooms(&state.ctx.subscribers, state.user, rooms.iter().map(|entry| entry.room));
                 state.ctx.delivery.update_online_counts(counts);
                 // The connection may have closed already, and its detach may have been handled first.
                 if state.ctx.presence.has(state.user, attachment.connection) {
-                    state.step(if again { Input::AttachedAgain(attachment) } else { Input::Attached(attachment) }).await;
+                    state.step(if is_reattach { Input::Reattached(attachment) } else { Input::Attached(attachment) }).await;
                 }
-                let _ = answer.send(rooms);
+                let _ = response.send(rooms);
             }
-            SessionMessage::Rooms { answer } => drop(answer.send(state.core().rooms())),
+            SessionMessage::Rooms { answer: response } => drop(response.send(state.core().rooms())),
             SessionMessage::Event(Input::Joined { room, role, seq }) => {
                 if let Err(error) = Box::pin(state.join(room, role, seq)).await {
                     tracing::warn!(%error, "failed to add a room to a session; reloading it later");
@@ -179,18 +179,19 @@ impl Actor for SessionActor {
             }
             SessionMessage::Event(input) => state.step(input).await,
             // The new owner would never learn of this change. Dropping the message responds `unavailable`, and the client retries there.
-            SessionMessage::Said { owed: Some(_), .. } if state.moved_during_load || state.is_new_owner_unreachable() => {}
-            SessionMessage::Said { input, owed } => {
-                let precondition = owed.as_ref().and_then(PendingResponse::precondition);
+            SessionMessage::ClientInput { pending_response: Some(_), .. }
+                if state.moved_during_load || state.is_new_owner_unreachable() => {}
+            SessionMessage::ClientInput { input, pending_response } => {
+                let precondition = pending_response.as_ref().and_then(PendingResponse::precondition);
                 match precondition.and_then(|precondition| state.core().draft_conflict(&input, precondition)) {
                     Some((connection, events)) => events.into_iter().for_each(|event| state.ctx.subscribers.send(connection, event)),
                     None => state.step(input).await,
                 }
-                owed.into_iter().for_each(PendingResponse::complete);
+                pending_response.into_iter().for_each(PendingResponse::complete);
             }
-            SessionMessage::Save { answer } => {
+            SessionMessage::Save { answer: response } => {
                 state.save().await;
-                let _ = answer.send(!state.unsaved.has_changes());
+                let _ = response.send(!state.unsaved.has_changes());
             }
             SessionMessage::Reload => Box::pin(state.reload()).await,
             SessionMessage::Leave(done) => {
@@ -200,7 +201,7 @@ impl Actor for SessionActor {
                 state.stop(&myself);
             }
             SessionMessage::Tick => state.tick().await,
-            SessionMessage::Park => {
+            SessionMessage::Passivate => {
                 let idle = state.is_idle();
                 if idle {
                     state.cache_snapshot();
@@ -247,12 +248,12 @@ impl State {
             Box::pin(self.reload()).await;
         }
         if is_unused && self.is_idle() {
-            self.ctx.directory.start_passivation(self.user, SessionMessage::Park);
+            self.ctx.directory.start_passivation(self.user, SessionMessage::Passivate);
         }
     }
 
     async fn reload(&mut self) {
-        let generation = self.ctx.asleep.generation_for(self.user);
+        let generation = self.ctx.snapshots.generation_for(self.user);
         // Set first, so that a snapshot which is taken after a failure is not trusted.
         self.generation = None;
         // What is unsaved would otherwise be replaced by older rows.
@@ -268,7 +269,7 @@ impl State {
                 return tracing::warn!(%error, "failed to reload a session");
             }
         };
-        self.core_mut().load_own_state(loaded.personal);
+        self.core_mut().load_own_state(loaded.user_state);
         (self.generation, self.is_from_snapshot) = (generation, false);
         self.confirm_departures(self.core().departed(&loaded.rooms));
         for (room, (role, seq)) in loaded.rooms {
@@ -370,7 +371,7 @@ impl State {
         must_be_stored |= matches!(input, Input::Read { connection: Some(_), room, .. } if self.unsaved.has_draft_state(room));
         self.core_mut().handle(input, elapsed_ms, &mut effects);
         for mut effect in effects {
-            must_be_stored |= matches!(effect, Effect::SaveLeft { .. });
+            must_be_stored |= matches!(effect, Effect::SaveDraft { .. });
             if let Effect::Send { event, .. } = &mut effect
                 && let ServerEvent::Ok(Done { id, .. }) = *event
                 && must_be_stored
@@ -398,22 +399,22 @@ impl State {
                 }
             }
             Effect::Send { connection, event } => ctx.subscribers.send(connection, event),
-            Effect::Receipt { room, mark } => ctx.publish_marker(user, self.grant, room, mark),
-            Effect::SaveChosen(status) => self.unsaved.set_status(status, ctx.reader.clock.wall_ms()),
+            Effect::Receipt { room, marker } => ctx.publish_marker(user, self.grant, room, marker),
+            Effect::SaveStatus(status) => self.unsaved.set_status(status, ctx.reader.clock.wall_ms()),
             // The save of each marker was scheduled with its receipt.
-            Effect::SaveMarks(_) => {}
-            Effect::SaveLeft { room, left } => self.unsaved.set_draft_state(room, left, ctx.reader.clock.wall_ms()),
+            Effect::SaveMarkers(_) => {}
+            Effect::SaveDraft { room, draft_state } => self.unsaved.set_draft_state(room, draft_state, ctx.reader.clock.wall_ms()),
             // Legacy rows are no longer written. `load` deletes those that remain.
             Effect::ForgetMentions { .. } => {}
-            Effect::Enter { room, connections } => Box::pin(self.enter_room(room, connections)).await,
-            Effect::Exit { room, connections } => {
+            Effect::SubscribeConnections { room, connections } => Box::pin(self.enter_room(room, connections)).await,
+            Effect::UnsubscribeConnections { room, connections } => {
                 let (local, remote) = self.split_by_node(connections);
                 ctx.delivery.exit_room(user, room, local);
                 for (node, connections) in remote {
-                    ctx.subscribers.send_to_node(node, &PeerMessage::Exit { user, room, connections });
+                    ctx.subscribers.send_to_node(node, &PeerMessage::UnsubscribeConnections { user, room, connections });
                 }
             }
-            Effect::Seen(status) => {
+            Effect::PublishPresence(status) => {
                 let last_seen = Box::pin(ctx.delivery.last_seen(user, status, Instant::now())).await;
                 // If the session has moved, the user has been or is about to be removed from this node's online counts.
                 let owns_session = || ctx.router.owns_session(user, self.grant);
@@ -439,7 +440,9 @@ impl State {
         let Some(session_room) = self.core().room(room) else { return };
         let (local, remote) = self.split_by_node(connections);
         for (node, connections) in remote {
-            self.ctx.subscribers.send_to_node(node, &PeerMessage::Enter { user: self.user, room: session_room.clone(), connections });
+            self.ctx
+                .subscribers
+                .send_to_node(node, &PeerMessage::SubscribeConnections { user: self.user, room: session_room.clone(), connections });
         }
         self.ctx.delivery.enter_room(self.user, session_room, local).await;
     }

@@ -147,7 +147,7 @@ impl SessionCache {
 
     /// Removes the memberships and mentions from the snapshot unless `generation` is still current.
     pub fn drop_stale_updates(&self, snapshot: SessionSnapshot, generation: CacheGeneration) -> SessionSnapshot {
-        SessionSnapshot { told: snapshot.told.filter(|_| self.is_current(generation)), ..snapshot }
+        SessionSnapshot { room_updates: snapshot.room_updates.filter(|_| self.is_current(generation)), ..snapshot }
     }
 
     /// Removes and returns the snapshot, for an activating session.
@@ -208,7 +208,7 @@ impl SessionCache {
     /// Stores the previous owner's snapshots. `generation` is from when they were requested.
     pub fn put_handed_over(&self, sessions: Vec<(UserId, SessionSnapshot)>, grant: u64, generation: CacheGeneration, now: Instant) {
         for (user, snapshot) in sessions {
-            self.put(user, grant, snapshot.told.is_some().then_some(generation), &snapshot, now);
+            self.put(user, grant, snapshot.room_updates.is_some().then_some(generation), &snapshot, now);
         }
     }
 
@@ -233,7 +233,10 @@ impl SessionCache {
     }
     fn decode(&self, entry: &CacheEntry, grant: u64) -> Option<SessionSnapshot> {
         let snapshot: SessionSnapshot = from_msgpack(&entry.snapshot).ok().filter(|_| entry.grant == grant)?;
-        Some(SessionSnapshot { told: snapshot.told.filter(|_| entry.generation.is_some_and(|seen| self.is_current(seen))), ..snapshot })
+        Some(SessionSnapshot {
+            room_updates: snapshot.room_updates.filter(|_| entry.generation.is_some_and(|seen| self.is_current(seen))),
+            ..snapshot
+        })
     }
     fn is_current(&self, generation: CacheGeneration) -> bool {
         // Read first, so that a generation that rose before coverage returned is seen.

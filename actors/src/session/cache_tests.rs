@@ -18,11 +18,14 @@ fn user(n: usize) -> UserId {
 
 fn snapshot() -> SessionSnapshot {
     let draft = DraftState { text: "unsent".into(), unread_from: Some(3) };
-    let personal = UserState { chosen: Status::Busy, left: vec![(RoomId::default(), draft)], ..UserState::default() };
-    SessionSnapshot { personal, told: Some(RoomUpdates { roles: vec![(RoomId::default(), Role::Member, 1)], ..RoomUpdates::default() }) }
+    let user_state = UserState { chosen_status: Status::Busy, drafts: vec![(RoomId::default(), draft)], ..UserState::default() };
+    SessionSnapshot {
+        user_state,
+        room_updates: Some(RoomUpdates { roles: vec![(RoomId::default(), Role::Member, 1)], ..RoomUpdates::default() }),
+    }
 }
 fn without_updates(snapshot: SessionSnapshot) -> SessionSnapshot {
-    SessionSnapshot { told: None, ..snapshot }
+    SessionSnapshot { room_updates: None, ..snapshot }
 }
 
 #[test]
@@ -127,19 +130,19 @@ async fn snapshot_is_invalid_after_the_sessions_grant_changes() {
     table.version += 1;
     table.slots.iter_mut().for_each(|slot| slot.grant += 2);
     assert!(ring.update(table));
-    node.services.sessions.directory.start_passivation(user(1), SessionMessage::Park);
+    node.services.sessions.directory.start_passivation(user(1), SessionMessage::Passivate);
     while !node.services.sessions.directory.is_passive(user(1)) {
         tokio::task::yield_now().await;
     }
-    assert_eq!(node.services.sessions.asleep.get(user(1), node.services.router.session_grant(user(1))), None);
+    assert_eq!(node.services.sessions.snapshots.get(user(1), node.services.router.session_grant(user(1))), None);
 }
 
 #[test]
 fn oldest_snapshots_are_evicted_above_the_byte_limit() {
     let (cache, now) = (SessionCache::default(), Instant::now());
     let draft = |n| (RoomId::from_bytes([n; 16]), DraftState { text: "x".repeat(16 << 10), unread_from: None });
-    let personal = UserState { left: (0..16).map(draft).collect(), ..UserState::default() };
-    let large = SessionSnapshot { personal, told: None };
+    let user_state = UserState { drafts: (0..16).map(draft).collect(), ..UserState::default() };
+    let large = SessionSnapshot { user_state, room_updates: None };
     for n in 0..100 {
         cache.put(user(n), 7, Some(cache.generation()), &large, now + Duration::from_millis(n as u64));
         assert!(cache.bytes.load(Relaxed) <= BYTES_PER_GIB);

@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     fn attachment(index: u32) -> Attachment {
-        let connection = ConnectionId { lot: 0, generation: 0, index };
+        let connection = ConnectionId { worker: 0, generation: 0, index };
         Attachment { connection, login: LoginId::default() }
     }
 

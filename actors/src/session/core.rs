@@ -17,29 +17,31 @@ pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{ReadChange, Rooms};
 use crate::error::Refused;
 
-pub const BEYOND_HEAD: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
+pub const BEYOND_HEAD: Refused =
+    Refused { code: ErrorCode::BadRequest, reason: "fields `seq`, `ordinal`: must not exceed the room's head" };
 
-const DRAFT_CHANGED: Refused = Refused { code: ErrorCode::IdConflict, why: "field `replaces`: the draft has changed; merge it and retry" };
+const DRAFT_CHANGED: Refused =
+    Refused { code: ErrorCode::IdConflict, reason: "field `replaces`: the draft has changed; merge it and retry" };
 
 /// The state that a session starts with, from the store and the node.
 #[derive(Debug, Default)]
 pub struct Loaded {
     pub attachments: Vec<Attachment>,
     /// The rooms that the presence table lists for the user.
-    pub told: HashSet<RoomId>,
+    pub presence_rooms: HashSet<RoomId>,
     /// When the last connection closed, if the user is still shown as online, in milliseconds since the node started.
-    pub gone_at: Option<u64>,
+    pub disconnected_at: Option<u64>,
     /// The user's role in each room, and the seq that set it.
     pub rooms: BTreeMap<RoomId, (Role, u64)>,
     pub mentions: HashMap<RoomId, BTreeSet<u64>>,
-    pub personal: UserState,
+    pub user_state: UserState,
 }
 
 #[derive(Debug)]
 pub enum Input {
     Attached(Attachment),
     /// A connection reattached. It has its rooms, but may have missed recent mentions.
-    AttachedAgain(Attachment),
+    Reattached(Attachment),
     Detached(ConnectionId),
     Joined {
         room: RoomId,
@@ -63,12 +65,12 @@ pub enum Input {
         ordinal: u64,
     },
     /// A read marker that was resent after the session moved. It does not undo the user's later changes.
-    HadRead {
+    ResentMarker {
         room: RoomId,
-        mark: ReadMarker,
+        marker: ReadMarker,
     },
     /// A marker beyond the room's head. A non-member gets `not_found`, which does not reveal that the room exists.
-    Misread {
+    MarkerBeyondHead {
         connection: ConnectionId,
         id: u32,
         room: RoomId,
@@ -99,7 +101,7 @@ impl Input {
     pub fn requester(&self) -> Option<(ConnectionId, u32)> {
         match *self {
             Self::Read { connection, id, .. } => connection.map(|connection| (connection, id)),
-            Self::Misread { connection, id, .. }
+            Self::MarkerBeyondHead { connection, id, .. }
             | Self::Unread { connection, id, .. }
             | Self::Draft { connection, id, .. }
             | Self::Presence { connection, id, .. } => Some((connection, id)),
@@ -118,33 +120,33 @@ pub enum Effect {
     /// Send a read receipt to the room's other members.
     Receipt {
         room: RoomId,
-        mark: ReadMarker,
+        marker: ReadMarker,
     },
     /// Store the presence status that the user chose.
-    SaveChosen(Status),
+    SaveStatus(Status),
     /// The markers that have changed since the last tick.
-    SaveMarks(Vec<(RoomId, ReadMarker)>),
+    SaveMarkers(Vec<(RoomId, ReadMarker)>),
     /// Store a room's draft and unread flag.
-    SaveLeft {
+    SaveDraft {
         room: RoomId,
-        left: DraftState,
+        draft_state: DraftState,
     },
     ForgetMentions {
         room: RoomId,
         seqs: Vec<u64>,
     },
     /// Subscribe those of these connections that lack a room of the user's, and send them its state.
-    Enter {
+    SubscribeConnections {
         room: RoomId,
         connections: Vec<ConnectionId>,
     },
     /// Unsubscribe these connections from a room that the user left.
-    Exit {
+    UnsubscribeConnections {
         room: RoomId,
         connections: Vec<ConnectionId>,
     },
     /// Publish the user's presence.
-    Seen(Status),
+    PublishPresence(Status),
 }
 
 #[derive(Debug)]
@@ -152,7 +154,7 @@ pub struct Core {
     user: UserId,
     offline_after_ms: u64,
     rooms: Rooms,
-    /// The rooms that the user's connections may have, each with the seq of its last `Enter`, or 0 if that predates the activation.
+    /// The rooms that the user's connections may have, each with the seq of its last `SubscribeConnections`, or 0 if that predates the activation.
     entered: HashMap<RoomId, u64>,
     connections: Connections,
     presence: PresenceState,
@@ -161,14 +163,21 @@ pub struct Core {
 
 impl Core {
     pub fn new(user: UserId, offline_after_ms: u64, loaded: Loaded) -> Self {
-        let Loaded { attachments, told, gone_at, rooms, mentions, personal: UserState { chosen, marks, left } } = loaded;
-        let presence = PresenceState { chosen, connections: attachments.len(), disconnected_at: gone_at };
-        let rooms = Rooms::new(rooms, marks, left.into_iter().collect(), mentions);
+        let Loaded {
+            attachments,
+            presence_rooms,
+            disconnected_at,
+            rooms,
+            mentions,
+            user_state: UserState { chosen_status, read_markers, drafts },
+        } = loaded;
+        let presence = PresenceState { chosen_status, connections: attachments.len(), disconnected_at };
+        let rooms = Rooms::new(rooms, read_markers, drafts.into_iter().collect(), mentions);
         Self {
             user,
             offline_after_ms,
             rooms,
-            entered: told.into_iter().map(|room| (room, 0)).collect(),
+            entered: presence_rooms.into_iter().map(|room| (room, 0)).collect(),
             connections: Connections::new(attachments),
             presence,
             recent_mentions: RecentMentions::default(),
@@ -186,7 +195,7 @@ impl Core {
         self.rooms.has(room) || self.entered.contains_key(&room)
     }
     pub fn snapshot(&self) -> SessionSnapshot {
-        self.rooms.snapshot(self.presence.chosen)
+        self.rooms.snapshot(self.presence.chosen_status)
     }
     /// The joins that connections missed while the session was passive, as inputs for it to handle.
     pub fn missed_joins(&self) -> Vec<Input> {
@@ -209,10 +218,10 @@ impl Core {
         self.rooms.load_marker(room, marker);
     }
     /// Takes the user's own state from the store, which must hold every draft and status of this session. It notifies no connection.
-    pub(super) fn load_own_state(&mut self, UserState { chosen, marks, left }: UserState) {
-        self.presence.chosen = chosen;
-        marks.into_iter().for_each(|(room, marker)| self.rooms.load_marker(room, marker));
-        self.rooms.load_drafts(left);
+    pub(super) fn load_own_state(&mut self, UserState { chosen_status, read_markers, drafts }: UserState) {
+        self.presence.chosen_status = chosen_status;
+        read_markers.into_iter().for_each(|(room, marker)| self.rooms.load_marker(room, marker));
+        self.rooms.load_drafts(drafts);
     }
     /// Whether the session may passivate: every changed marker has been reported, and no offline timer is running.
     pub fn is_idle(&self, elapsed_ms: u64) -> bool {
@@ -239,7 +248,7 @@ impl Core {
                 self.connections.attach(attachment);
                 self.update_presence(elapsed_ms, effects);
             }
-            Input::AttachedAgain(attachment) => {
+            Input::Reattached(attachment) => {
                 self.handle(Input::Attached(attachment), elapsed_ms, effects);
                 let connection = attachment.connection;
                 let mentions = self.recent_mentions.all().map(|mention| ServerEvent::Notify(mention.clone()));
@@ -263,11 +272,11 @@ impl Core {
             // A self-mention, or one that is already read or notified.
             Input::Mentioned { .. } => {}
             Input::Read { connection, id, room, seq, ordinal } => self.handle_read(connection, id, room, seq, ordinal, effects),
-            Input::HadRead { room, mark: ReadMarker { seq, ordinal, delivered } } => {
+            Input::ResentMarker { room, marker: ReadMarker { seq, ordinal, delivered } } => {
                 match self.rooms.raise(room, seq, ordinal) {
                     // The session may have loaded this marker, although its connections or the room's owner have missed it.
                     Some(change) if seq > 0 && self.rooms.marker(room).seq == seq => {
-                        self.publish_read(None, room, ReadChange { rose: true, ..change }, effects);
+                        self.publish_read(None, room, ReadChange { has_advanced: true, ..change }, effects);
                     }
                     Some(_) if seq > 0 => effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) }),
                     Some(_) => {}
@@ -278,17 +287,17 @@ impl Core {
                     effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
                 }
             }
-            Input::Misread { connection, id, room } => {
-                let why = if self.rooms.has(room) { BEYOND_HEAD } else { ErrorCode::NotFound.into() };
-                effects.push(Effect::Send { connection, event: ServerEvent::Error(why.refusal(id)) });
+            Input::MarkerBeyondHead { connection, id, room } => {
+                let reason = if self.rooms.has(room) { BEYOND_HEAD } else { ErrorCode::NotFound.into() };
+                effects.push(Effect::Send { connection, event: ServerEvent::Error(reason.refusal(id)) });
             }
             Input::Unread { connection, id, room, from } => self.handle_unread(connection, id, room, from, effects),
             Input::Draft { connection, id, room, text } => self.handle_draft(connection, id, room, text, effects),
             Input::Presence { connection, id, status } => {
                 // A user cannot choose `Offline`, which only results from closing the last connection.
                 let chosen = if status == Status::Offline { Status::Invisible } else { status };
-                if std::mem::replace(&mut self.presence.chosen, chosen) != chosen {
-                    effects.push(Effect::SaveChosen(chosen));
+                if std::mem::replace(&mut self.presence.chosen_status, chosen) != chosen {
+                    effects.push(Effect::SaveStatus(chosen));
                 }
                 acknowledge(connection, id, effects);
                 self.update_presence(elapsed_ms, effects);
@@ -296,7 +305,7 @@ impl Core {
             Input::Tick => {
                 let markers = self.rooms.take_dirty();
                 if !markers.is_empty() {
-                    effects.push(Effect::SaveMarks(markers));
+                    effects.push(Effect::SaveMarkers(markers));
                 }
                 self.update_presence(elapsed_ms, effects);
             }
@@ -305,13 +314,13 @@ impl Core {
 
     fn update_presence(&mut self, elapsed_ms: u64, effects: &mut Vec<Effect>) {
         self.presence.set_connections(self.connections.count(), elapsed_ms);
-        effects.push(Effect::Seen(self.presence.status(elapsed_ms, self.offline_after_ms)));
+        effects.push(Effect::PublishPresence(self.presence.status(elapsed_ms, self.offline_after_ms)));
     }
 
     /// Any change may be a return whose removal the session never heard of, even one that it has loaded already.
     fn handle_joined(&mut self, room: RoomId, role: Role, seq: u64, effects: &mut Vec<Effect>) {
         if self.rooms.join(room, role, seq) && self.entered.insert(room, seq) != Some(seq) {
-            effects.push(Effect::Enter { room, connections: self.connections.all() });
+            effects.push(Effect::SubscribeConnections { room, connections: self.connections.all() });
         }
     }
 
@@ -319,7 +328,7 @@ impl Core {
         if self.rooms.leave(room, seq) {
             self.entered.remove(&room);
             self.recent_mentions.forget_through(room, u64::MAX);
-            effects.push(Effect::Exit { room, connections: self.connections.all() });
+            effects.push(Effect::UnsubscribeConnections { room, connections: self.connections.all() });
         }
     }
 
@@ -328,18 +337,18 @@ impl Core {
             return from.into_iter().for_each(|connection| refuse(connection, id, ErrorCode::NotFound, effects));
         };
         // A marker from REST is stored first, so a session that activates for it has loaded it without sending a receipt.
-        change.rose |= from.is_none() && seq > 0 && self.rooms.marker(room).seq == seq;
-        effects.extend(change.draft_state.clone().map(|left| Effect::SaveLeft { room, left }));
+        change.has_advanced |= from.is_none() && seq > 0 && self.rooms.marker(room).seq == seq;
+        effects.extend(change.draft_state.clone().map(|left| Effect::SaveDraft { room, left }));
         from.into_iter().for_each(|connection| acknowledge(connection, id, effects));
         self.publish_read(from, room, change, effects);
     }
 
     fn publish_read(&mut self, from: Option<ConnectionId>, room: RoomId, change: ReadChange, effects: &mut Vec<Effect>) {
-        if !change.rose && change.draft_state.is_none() {
+        if !change.has_advanced && change.draft_state.is_none() {
             return;
         }
         self.broadcast_marker(from, room, effects);
-        if change.rose {
+        if change.has_advanced {
             effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
         }
         if !change.mentions.is_empty() {
@@ -351,7 +360,7 @@ impl Core {
         let Some(left) = self.rooms.update_draft_state(room, |left| left.unread_from = from) else {
             return refuse(connection, id, ErrorCode::NotFound, effects);
         };
-        effects.push(Effect::SaveLeft { room, left });
+        effects.push(Effect::SaveDraft { room, left });
         acknowledge(connection, id, effects);
         self.broadcast_marker(None, room, effects);
     }
@@ -364,7 +373,7 @@ impl Core {
             return refuse(connection, id, ErrorCode::TooLong, effects);
         }
         let left = self.rooms.update_draft_state(room, |left| left.text.clone_from(&text));
-        effects.extend(left.map(|left| Effect::SaveLeft { room, left }));
+        effects.extend(left.map(|left| Effect::SaveDraft { room, left }));
         acknowledge(connection, id, effects);
         self.connections.broadcast(Some(connection), ServerEvent::Draft(Draft { room, text }), effects);
     }

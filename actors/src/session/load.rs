@@ -20,9 +20,9 @@ const MENTIONS_MAX: usize = 10_000;
 
 /// A snapshot without its room list has been invalidated, and is ignored.
 pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
-    if let Some(SessionSnapshot { personal, told: Some(told) }) = snapshot {
+    if let Some(SessionSnapshot { user_state, room_updates: Some(told) }) = snapshot {
         metrics().session_cache_hits.increment(1);
-        let mut loaded = with_snapshot(connection_state(ctx, user), personal, told);
+        let mut loaded = with_snapshot(connection_state(ctx, user), user_state, told);
         // The snapshot may come from a node with another release or configuration.
         ctx.reader.remove_hidden(user, &mut loaded.rooms).await?;
         return Ok(loaded);
@@ -54,10 +54,10 @@ pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool)
         let row: MentionRow = decode(row)?;
         loaded.mentions.entry(row.room).or_default().insert(row.seq);
     }
-    loaded.personal = UserState {
-        chosen: decode_status(&chosen)?,
-        marks: highest(decode_markers(&with_remaining_rows(records, markers).await?)?, unsaved),
-        left: decode_drafts(&with_remaining_rows(records, drafts).await?)?,
+    loaded.user_state = UserState {
+        chosen_status: decode_status(&chosen)?,
+        read_markers: highest(decode_markers(&with_remaining_rows(records, markers).await?)?, unsaved),
+        drafts: decode_drafts(&with_remaining_rows(records, drafts).await?)?,
     };
     let read = take_read_mentions(user, &mut loaded);
     if !read.is_empty() {
@@ -85,26 +85,26 @@ fn highest(mut markers: Vec<(RoomId, ReadMarker)>, others: Vec<(RoomId, ReadMark
 /// Removes the legacy mention rows at or below the read markers, and returns their deletions.
 fn take_read_mentions(user: UserId, loaded: &mut Loaded) -> Vec<Write> {
     let mut deletions = Vec::new();
-    for (room, marker) in &loaded.personal.marks {
+    for (room, marker) in &loaded.user_state.read_markers {
         let Some(seqs) = loaded.mentions.get_mut(room) else { continue };
         deletions.extend(seqs.extract_if(..=marker.seq, |_| true).map(|seq| Write::delete(MentionRow::key_of(user, *room, seq), seq)));
     }
     deletions
 }
 
-pub(super) fn with_snapshot(connections: Loaded, personal: UserState, RoomUpdates { roles, mentions }: RoomUpdates) -> Loaded {
+pub(super) fn with_snapshot(connections: Loaded, user_state: UserState, RoomUpdates { roles, mentions }: RoomUpdates) -> Loaded {
     Loaded {
         rooms: roles.into_iter().map(|(room, role, seq)| (room, (role, seq))).collect(),
         mentions: mentions.into_iter().map(|(room, seqs)| (room, seqs.into_iter().collect())).collect(),
-        personal,
+        user_state,
         ..connections
     }
 }
 
 fn connection_state(ctx: &Sessions, user: UserId) -> Loaded {
     let attachments = ctx.presence.attachments(user);
-    let gone_at = ctx.presence.disconnected_since(user);
-    Loaded { attachments, gone_at, told: ctx.presence.rooms_of(user).into_iter().collect(), ..Loaded::default() }
+    let disconnected_at = ctx.presence.disconnected_since(user);
+    Loaded { attachments, disconnected_at, presence_rooms: ctx.presence.rooms_of(user).into_iter().collect(), ..Loaded::default() }
 }
 
 fn decode_status(chosen: &[Row]) -> Result<schema::client::Status, Error> {

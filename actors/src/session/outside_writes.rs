@@ -79,7 +79,7 @@ impl Sessions {
     /// Must follow any other write that another owner of these sessions may not have read. Each comes with the grant under which the
     /// change was accepted. Returns false if too many confirmations are pending.
     pub(super) fn confirm_later(self: &Arc<Self>, sessions: Vec<(UserId, u64)>) -> bool {
-        let Ok(permit) = self.ended.confirmations.clone().try_acquire_owned() else { return false };
+        let Ok(permit) = self.background_saves.confirmations.clone().try_acquire_owned() else { return false };
         let ctx = Arc::downgrade(self);
         tokio::spawn(async move {
             let _permit = permit;

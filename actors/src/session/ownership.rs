@@ -97,14 +97,14 @@ impl SessionOwnership {
         let Some((previous_owner, grant)) = placement.from.filter(|(previous_owner, _)| *previous_owner != ctx.ring.node()) else { return };
         let (done, receiver) = watch::channel(());
         self.handovers.lock().insert(slot, receiver);
-        let generation = ctx.asleep.generation();
+        let generation = ctx.snapshots.generation();
         let ctx = ctx.clone();
         tokio::spawn(async move {
             let _done = done;
             let request = PeerRequest::Sessions { slot, grant };
             let response = tokio::time::timeout(HANDOVER_TIMEOUT, ctx.peers.rpc(previous_owner, &request)).await;
             if let Ok(Some(PeerResponse::Sessions { sessions, awaited_ms })) = response {
-                ctx.asleep.put_handed_over(sessions, placement.grant, generation, Instant::now());
+                ctx.snapshots.put_handed_over(sessions, placement.grant, generation, Instant::now());
                 if let Some(awaited_ms) = awaited_ms {
                     ctx.shorten_reconnect_window(slot, placement.grant, Duration::from_millis(awaited_ms));
                 }
@@ -116,11 +116,11 @@ impl SessionOwnership {
 impl Sessions {
     /// Initialises newly owned slots. Must be called before a local session is attached to or watched.
     pub fn init_ownership(self: &Arc<Self>) {
-        self.homes.init_new_grants(&self.ring, |slots| {
+        self.ownership.init_new_grants(&self.ring, |slots| {
             let is_new_session = |user| slots.contains_key(&self.router.session_slot(user));
             if self.peers.is_clustered() {
                 // No user is reported offline before having time to reattach. Watchers keep the last status meanwhile.
-                self.homes.open_reconnect_windows(slots);
+                self.ownership.open_reconnect_windows(slots);
                 self.schedule_offline_check(self.config.offline_after);
             }
             // Another node may have owned these sessions in between.
@@ -128,18 +128,18 @@ impl Sessions {
             self.delivery.update_online_counts(
                 self.presence.acquire_sessions(is_new_session, |connection| self.peers.remote_connection(connection).is_none()),
             );
-            slots.iter().for_each(|(slot, placement)| self.homes.fetch_sessions(self, *slot, *placement));
+            slots.iter().for_each(|(slot, placement)| self.ownership.fetch_sessions(self, *slot, *placement));
         });
     }
 
     /// Whether a user without a known connection may still be online, because the session is remote or has only just moved here.
     pub fn may_reconnect(&self, user: UserId) -> bool {
-        self.router.session_owner(user).is_some() || self.homes.may_reconnect(self.router.session_slot(user))
+        self.router.session_owner(user).is_some() || self.ownership.may_reconnect(self.router.session_slot(user))
     }
 
     /// Deducts the time that the previous owner had already waited for these users.
     fn shorten_reconnect_window(self: &Arc<Self>, slot: SlotId, grant: u64, elapsed: Duration) {
-        if let Some(window) = self.homes.reconnect_windows.lock().get_mut(&slot).filter(|window| window.grant == grant) {
+        if let Some(window) = self.ownership.reconnect_windows.lock().get_mut(&slot).filter(|window| window.grant == grant) {
             // Connected users still need time to be reattached.
             let elapsed = elapsed.min(self.config.offline_after.saturating_sub(REATTACH_TIME));
             window.since = window.since.checked_sub(elapsed).unwrap_or(window.since);
@@ -153,7 +153,7 @@ impl Sessions {
         tokio::spawn(async move {
             tokio::time::sleep(after).await;
             let Some(ctx) = ctx.upgrade() else { return };
-            let expired = ctx.homes.take_expired_windows(ctx.config.offline_after);
+            let expired = ctx.ownership.take_expired_windows(ctx.config.offline_after);
             let is_expired =
                 |user| expired.get(&ctx.router.session_slot(user)).is_some_and(|window| window.grant == ctx.router.session_grant(user));
             let absent: Vec<UserId> = ctx.presence.awaiting_status(is_expired).into_iter().collect();
@@ -169,10 +169,10 @@ impl Sessions {
 /// Returns a slot's session snapshots to its new owner, after its active sessions have stopped.
 pub async fn serve_handover(ctx: &Sessions, slot: SlotId, grant: u64) -> PeerResponse {
     if slot.0 >= ctx.ring.slots() {
-        return PeerResponse::Elsewhere;
+        return PeerResponse::NotOwner;
     }
     let (sender, receiver) = oneshot::channel();
-    let _ = ctx.router.slot(slot).cast(SlotMessage::WhenLeft { grant, answer: sender });
+    let _ = ctx.router.slot(slot).cast(SlotMessage::WaitUntilReleased { grant, answer: sender });
     let stopped = async {
         if let Ok(mut stopping) = receiver.await {
             while stopping.changed().await.is_ok() {}
@@ -183,7 +183,7 @@ pub async fn serve_handover(ctx: &Sessions, slot: SlotId, grant: u64) -> PeerRes
     }
     // Applying the new table does this too, but may not have happened yet.
     ctx.stage_for_handover(&[slot].into(), |_| grant);
-    let sessions = ctx.asleep.take_for_handover(|user| ctx.router.session_slot(user) == slot, grant, FRAME_BYTES);
-    let awaited_ms = ctx.homes.time_since_owner_lost(slot).map(|elapsed| elapsed.as_millis() as u64);
+    let sessions = ctx.snapshots.take_for_handover(|user| ctx.router.session_slot(user) == slot, grant, FRAME_BYTES);
+    let awaited_ms = ctx.ownership.time_since_owner_lost(slot).map(|elapsed| elapsed.as_millis() as u64);
     PeerResponse::Sessions { sessions, awaited_ms }
 }

@@ -38,8 +38,8 @@ impl Drop for ReadGuard<'_> {
 impl Sessions {
     /// Must be held from before a passive session is loaded until its snapshot has been cached.
     pub(crate) fn start_reading(&self, user: UserId) -> ReadGuard<'_> {
-        *self.asleep.readers.lock(user.as_bytes()).entry(user).or_default() += 1;
-        ReadGuard { readers: &self.asleep.readers, user }
+        *self.snapshots.readers.lock(user.as_bytes()).entry(user).or_default() += 1;
+        ReadGuard { readers: &self.snapshots.readers, user }
     }
 
     /// Returns the user's lock and the session's grant, if the session is local and nothing else uses its snapshot.
@@ -47,7 +47,7 @@ impl Sessions {
         let grant = self.router.session_grant(user);
         // Discards the snapshots of earlier grants.
         self.init_ownership();
-        let readers = self.asleep.readers.lock(user.as_bytes());
+        let readers = self.snapshots.readers.lock(user.as_bytes());
         let is_free = !readers.contains_key(&user) && self.directory.is_passive(user) && self.router.owns_session(user, grant);
         is_free.then_some((readers, grant))
     }
@@ -56,15 +56,15 @@ impl Sessions {
     pub(super) fn handle_passively(self: &Arc<Self>, user: UserId, input: &Input) -> bool {
         let Input::Read { connection, id, room, seq, ordinal } = *input else { return false };
         let Some((_lock, grant)) = self.lock_passive(user) else { return false };
-        let Some(SessionSnapshot { personal, told: Some(updates) }) = self.cached_snapshot(user) else { return false };
-        let draft_bytes: usize = personal.left.iter().map(|(_, draft)| draft.text.len()).sum();
+        let Some(SessionSnapshot { user_state, room_updates: Some(updates) }) = self.cached_snapshot(user) else { return false };
+        let draft_bytes: usize = user_state.drafts.iter().map(|(_, draft)| draft.text.len()).sum();
         // Another node's snapshot may have rooms that this node hides. The presence table has none.
         let may_be_hidden = self.reader.has_customers() && !self.presence.lists_room(user, room);
         if updates.roles.len() > ROOMS_MAX || draft_bytes > DRAFT_BYTES_MAX || may_be_hidden {
             return false;
         }
         let connections = Loaded { attachments: self.presence.attachments(user), ..Loaded::default() };
-        let mut core = Core::new(user, 0, load::with_snapshot(connections, personal, updates));
+        let mut core = Core::new(user, 0, load::with_snapshot(connections, user_state, updates));
         let mut effects = Vec::new();
         core.handle(Input::Read { connection, id, room, seq, ordinal }, 0, &mut effects);
         // Clearing an unread flag must be stored before it is acknowledged.
@@ -72,11 +72,11 @@ impl Sessions {
             return false;
         }
         for effect in &effects {
-            if let Effect::Receipt { room, mark } = *effect {
+            if let Effect::Receipt { room, marker } = *effect {
                 let snapshot = core.snapshot();
                 self.presence.update_snapshot(user, &snapshot);
-                self.asleep.update(user, grant, &snapshot, Instant::now());
-                self.publish_marker(user, grant, room, mark);
+                self.snapshots.update(user, grant, &snapshot, Instant::now());
+                self.publish_marker(user, grant, room, marker);
             }
         }
         for effect in effects {

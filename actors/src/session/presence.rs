@@ -5,7 +5,7 @@ use schema::client::Status;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PresenceState {
     /// The status that the user chose; `Online` by default.
-    pub chosen: Status,
+    pub chosen_status: Status,
     pub connections: usize,
     /// When the last connection closed, in milliseconds since the node started.
     pub disconnected_at: Option<u64>,
@@ -27,7 +27,7 @@ impl PresenceState {
         if self.connections == 0 && self.disconnected_at.is_none_or(|disconnected| elapsed_ms >= disconnected + offline_after_ms) {
             return Status::Offline;
         }
-        match self.chosen {
+        match self.chosen_status {
             Status::Invisible => Status::Offline,
             chosen => chosen,
         }
@@ -47,7 +47,7 @@ mod tests {
         presence.set_connections(0, 15_000);
         assert_eq!(presence.status(20_999, 20_000), Status::Online);
         assert_eq!(presence.status(21_000, 20_000), Status::Offline);
-        presence = PresenceState { chosen: Status::Invisible, connections: 2, disconnected_at: None };
+        presence = PresenceState { chosen_status: Status::Invisible, connections: 2, disconnected_at: None };
         assert_eq!(presence.status(0, 20_000), Status::Offline);
     }
 

@@ -13,7 +13,7 @@ pub use schema::peer::{DraftState, SessionRoom, UserState};
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct ReadChange {
-    pub rose: bool,
+    pub has_advanced: bool,
     /// The new draft state, if the room had been marked unread.
     pub draft_state: Option<DraftState>,
     /// The mentions that are now read.
@@ -49,10 +49,11 @@ impl Rooms {
         Self { roles, removals: HashMap::new(), markers, drafts, mentions }
     }
 
-    pub fn snapshot(&self, chosen: Status) -> SessionSnapshot {
-        let personal = UserState { chosen, marks: self.markers.all().collect(), left: self.drafts.clone().into_iter().collect() };
+    pub fn snapshot(&self, chosen_status: Status) -> SessionSnapshot {
+        let user_state =
+            UserState { chosen_status, read_markers: self.markers.all().collect(), drafts: self.drafts.clone().into_iter().collect() };
         let mentions = self.mentions.iter().map(|(room, seqs)| (*room, seqs.iter().copied().collect())).collect();
-        SessionSnapshot { personal, told: Some(RoomUpdates { roles: self.roles().collect(), mentions }) }
+        SessionSnapshot { user_state, room_updates: Some(RoomUpdates { roles: self.roles().collect(), mentions }) }
     }
     pub fn has(&self, room: RoomId) -> bool {
         self.roles.contains_key(&room)
@@ -69,10 +70,10 @@ impl Rooms {
     }
     pub fn session_room(&self, room: RoomId) -> Option<SessionRoom> {
         let (role, since) = *self.roles.get(&room)?;
-        let mark = self.markers.get(room);
+        let marker = self.markers.get(room);
         let DraftState { text: draft, unread_from } = self.drafts.get(&room).cloned().unwrap_or_default();
-        let mentions = self.mentions.get(&room).into_iter().flatten().copied().filter(|seq| *seq > mark.seq).take(LISTED_MAX).collect();
-        Some(SessionRoom { room, role, since, mark, unread_from, mentions, draft })
+        let mentions = self.mentions.get(&room).into_iter().flatten().copied().filter(|seq| *seq > marker.seq).take(LISTED_MAX).collect();
+        Some(SessionRoom { room, role, since, marker, unread_from, mentions, draft })
     }
     pub fn marker(&self, room: RoomId) -> ReadMarker {
         self.markers.get(room)
@@ -140,10 +141,10 @@ impl Rooms {
         if !self.has(room) {
             return None;
         }
-        let rose = self.markers.read(room, seq, ordinal);
-        let room_mentions = self.mentions.get_mut(&room).filter(|_| rose);
+        let has_advanced = self.markers.read(room, seq, ordinal);
+        let room_mentions = self.mentions.get_mut(&room).filter(|_| has_advanced);
         let mentions = room_mentions.map(|seqs| seqs.extract_if(..=seq, |_| true).collect()).unwrap_or_default();
-        Some(ReadChange { rose, draft_state: None, mentions })
+        Some(ReadChange { has_advanced, draft_state: None, mentions })
     }
 
     /// Returns whether the delivered seq rose.

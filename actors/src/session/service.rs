@@ -35,11 +35,11 @@ pub struct Sessions {
     pub delivery: Arc<Delivery>,
     pub directory: Directory<UserId, SessionMessage>,
     /// The snapshots of passive sessions.
-    pub asleep: SessionCache,
+    pub snapshots: SessionCache,
     /// The writes that continue without their sessions' actors.
-    pub ended: BackgroundSaves,
+    pub background_saves: BackgroundSaves,
     /// The grants under which this node owns sessions.
-    pub homes: SessionOwnership,
+    pub ownership: SessionOwnership,
 }
 
 impl Sessions {
@@ -52,7 +52,7 @@ impl Sessions {
     }
     /// Errors: `unavailable` if another node may own the session by now.
     pub async fn confirm_ownership(&self, user: UserId) -> Result<(), ErrorCode> {
-        match self.reader.confirm_ownership(self.router.session_slot(user), Confirmation::Lately).await.map_err(code_of)? {
+        match self.reader.confirm_ownership(self.router.session_slot(user), Confirmation::Recent).await.map_err(code_of)? {
             true => Ok(()),
             false => Err(ErrorCode::Unavailable),
         }
@@ -61,11 +61,12 @@ impl Sessions {
     pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, again: bool) -> bool {
         let ReadMarker { seq, ordinal, delivered } = marker;
         if let Some(owner) = self.router.session_owner(user) {
-            return self.peers.send(owner, &PeerMessage::Marked { user, room, seq, ordinal, again, delivered });
+            return self.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, again, delivered });
         }
         // A session that activates for this finds the marker already stored, and would not report it.
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
-        let input = if again { Input::HadRead { room, mark: marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
+        let input =
+            if again { Input::ResentMarker { room, mark: marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
         self.send_to_session(user, SessionMessage::Event(input));
         true
     }
@@ -107,7 +108,7 @@ impl Sessions {
             Some(input) => {
                 let owed = input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
                 let owed = owed.map(|owed| owed.with_precondition(precondition).listed(&self.peers, self.ring.node()));
-                self.send_to_session(user, SessionMessage::Said { input, owed });
+                self.send_to_session(user, SessionMessage::ClientInput { input, owed });
             }
             None => metrics().unknown_peer_messages.increment(1),
         }
@@ -147,7 +148,8 @@ impl Sessions {
     pub(crate) fn send_if_attached(&self, user: UserId, input: Input) {
         let is_mention = matches!(input, Input::Mentioned { .. });
         // A user who just disconnected may be on a briefly unreachable node, and one whose session just moved may yet reattach.
-        let may_reconnect = || self.presence.disconnected_since(user).is_some() || self.homes.may_reconnect(self.router.session_slot(user));
+        let may_reconnect =
+            || self.presence.disconnected_since(user).is_some() || self.ownership.may_reconnect(self.router.session_slot(user));
         let should_activate = is_mention && may_reconnect();
         if !self.presence.is_attached(user) && !should_activate {
             self.invalidate_cached_updates(user, is_mention);
@@ -164,8 +166,8 @@ impl Sessions {
 /// Returns `None` for an event that sessions do not handle. A peer that forwards one runs a newer release.
 fn to_input(connection: ConnectionId, event: ClientEvent, is_beyond_head: bool) -> Option<Input> {
     Some(match event {
-        ClientEvent::Read(e) if is_beyond_head => Input::Misread { connection, id: e.id, room: e.room },
-        ClientEvent::Unread(e) if is_beyond_head => Input::Misread { connection, id: e.id, room: e.room },
+        ClientEvent::Read(e) if is_beyond_head => Input::MarkerBeyondHead { connection, id: e.id, room: e.room },
+        ClientEvent::Unread(e) if is_beyond_head => Input::MarkerBeyondHead { connection, id: e.id, room: e.room },
         ClientEvent::Read(e) => Input::Read { connection: Some(connection), id: e.id, room: e.room, seq: e.seq, ordinal: e.ordinal },
         ClientEvent::Unread(e) => Input::Unread { connection, id: e.id, room: e.room, from: e.from },
         ClientEvent::Draft(e) => Input::Draft { connection, id: e.id, room: e.room, text: e.text },

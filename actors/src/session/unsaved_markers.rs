@@ -59,29 +59,30 @@ impl Sessions {
     /// Schedules the save of a marker that the session has accepted under `grant`, and sends its receipt.
     pub(super) fn publish_marker(&self, user: UserId, grant: u64, room: RoomId, marker: ReadMarker) {
         // The marker is acknowledged, so it must not be dropped. The users' memberships limit the number.
-        self.ended.markers.add((user, room), UnsavedMarker { marker, grant, since: Instant::now() }, usize::MAX);
+        self.background_saves.markers.add((user, room), UnsavedMarker { marker, grant, since: Instant::now() }, usize::MAX);
         self.delivery.send_unless_concealed(room, user, marker.seq, marker.delivered);
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, marker.seq));
     }
 
     pub(super) fn unsaved_markers_of(&self, user: UserId) -> Vec<(RoomId, ReadMarker)> {
-        let unsaved = self.ended.markers.range((user, RoomId::default())..=(user, RoomId::from_bytes([u8::MAX; 16])));
+        let unsaved = self.background_saves.markers.range((user, RoomId::default())..=(user, RoomId::from_bytes([u8::MAX; 16])));
         unsaved.into_iter().map(|((_, room), unsaved)| (room, unsaved.marker)).collect()
     }
 
     /// Makes one attempt to store the markers of a slot's sessions, or of all. Returns whether it succeeded.
     pub(crate) async fn save_markers(self: Arc<Self>, slot: Option<SlotId>) -> bool {
         let is_selected = |(user, _)| slot.is_none_or(|slot| self.router.session_slot(user) == slot);
-        let is_saved = self.ended.markers.save(&*self.reader.records, is_selected, |stored| self.confirm_late_markers(stored)).await;
+        let is_saved =
+            self.background_saves.markers.save(&*self.reader.records, is_selected, |stored| self.confirm_late_markers(stored)).await;
         if slot.is_none() {
-            metrics().sessions_unsaved.set(if is_saved { 0.0 } else { self.ended.markers.count_partitions() as f64 });
+            metrics().sessions_unsaved.set(if is_saved { 0.0 } else { self.background_saves.markers.count_partitions() as f64 });
         }
         is_saved
     }
 
     pub(crate) fn start_saving_markers(self: &Arc<Self>) {
         let this = Arc::downgrade(self);
-        tokio::spawn(self.ended.markers.clone().run(move || this.upgrade().map(|this| this.save_markers(None))));
+        tokio::spawn(self.background_saves.markers.clone().run(move || this.upgrade().map(|this| this.save_markers(None))));
     }
 
     /// Another owner may have loaded a session without these markers. Returns false if too many confirmations are pending.

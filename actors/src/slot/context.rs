@@ -32,7 +32,7 @@ pub struct SlotContext {
     /// Counts this process's takeovers, by slot number, so that no two activations share an epoch.
     pub activations: Vec<AtomicU16>,
     /// Wakes the projector when a tail grows long.
-    pub bell: Arc<Notify>,
+    pub projector_wakeup: Arc<Notify>,
 }
 
 impl SlotContext {

@@ -25,8 +25,8 @@ async fn the_budget_refuses_only_new_messages_of_viewers_also_after_a_failover()
     for viewer in [user(10), user(11)] {
         let (node, first) = (cluster.node(3), header(room, 0));
         let target = node.execute(viewer, first, post("first")).await.unwrap().seq;
-        for act in [post("second"), RoomCommand::Edit { target, text: "edited".into() }] {
-            let refusal = node.submit(viewer, header(room, 0), act).await.unwrap().unwrap_err();
+        for command in [post("second"), RoomCommand::Edit { target, text: "edited".into() }] {
+            let refusal = node.submit(viewer, header(room, 0), command).await.unwrap().unwrap_err();
             assert_eq!(Reason::of(refusal.code, &refusal.message), Some(Reason::OverBudget));
             assert!(refusal.retry_after_ms.is_some_and(|ms| ms > 0));
         }

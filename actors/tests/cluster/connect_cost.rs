@@ -85,7 +85,7 @@ impl Fixture {
     fn followed_singly(&self) -> Vec<RoomId> {
         let mut rooms = Vec::new();
         for (_, message) in self.cluster.node(1).take_sent() {
-            if let PeerMessage::Follow { room, .. } = message
+            if let PeerMessage::Subscribe { room, .. } = message
                 && !rooms.contains(&room)
             {
                 rooms.push(room);
@@ -137,9 +137,9 @@ async fn online_counts_and_ended_subscriptions_are_batched_per_node() {
     // A share, its total, the muting and the end of the subscriptions.
     assert!(fixture.messages() - before <= OWNERS * 4, "{} messages after disconnecting", fixture.messages() - before);
     let sent = fixture.cluster.node(1).take_sent();
-    assert_eq!(sent.iter().filter(|(_, message)| matches!(message, PeerMessage::Unfollow { .. })).count(), 200);
+    assert_eq!(sent.iter().filter(|(_, message)| matches!(message, PeerMessage::Unsubscribe { .. })).count(), 200);
     fixture.post_everywhere(1, "for nobody").await;
-    assert!(!fixture.cluster.node(3).take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Shown { .. })));
+    assert!(!fixture.cluster.node(3).take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Events { .. })));
 }
 
 #[tokio::test(start_paused = true)]

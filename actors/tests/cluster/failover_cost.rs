@@ -17,7 +17,7 @@ const SLOTS: u16 = 64;
 const MOVED_SLOTS: usize = 21;
 const ROOMS: usize = 320;
 const RECOVERY_READS_MAX: usize = 8;
-const PROMPTLY: Duration = Duration::from_millis(50);
+const SHORT_TIMEOUT: Duration = Duration::from_millis(50);
 
 async fn pass(duration: Duration) {
     tokio::time::sleep(duration).await; // poll: paused time
@@ -49,26 +49,26 @@ impl Fixture {
     }
 
     /// Node 2 takes the slots over, but node 1 does not get the table.
-    async fn fail_over_without_telling(&mut self) {
+    async fn fail_over_without_notifying(&mut self) {
         self.cluster.crash(3);
-        self.cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(3), 1);
+        self.cluster.move_slots_without_notifying(2, |_, owner| owner == NodeId(3), 1);
         pass(Duration::from_secs(1)).await;
     }
 
-    fn tell_listener(&self) {
+    fn notify_listener(&self) {
         self.cluster.node(1).apply_table(&self.cluster.table.lock());
     }
 
     /// Takes the rooms that node 2 has confirmed to node 1.
     fn take_confirmed(&self) -> Vec<RoomId> {
         let sent = self.cluster.node(2).take_sent().into_iter();
-        sent.filter_map(|(_, message)| if let PeerMessage::Following { room, .. } = message { Some(room) } else { None }).collect()
+        sent.filter_map(|(_, message)| if let PeerMessage::Subscribed { room, .. } = message { Some(room) } else { None }).collect()
     }
 
     fn assert_received(&self, node: u64, room: RoomId, expected: &[u64]) {
         let node = self.cluster.node(node);
         assert_eq!(node.broadcast_events(room).iter().map(|event| event.seq).collect::<Vec<_>>(), expected);
-        assert_eq!(node.count_commands(|command| matches!(command, WorkerCommand::Lose { .. })), 0);
+        assert_eq!(node.count_commands(|command| matches!(command, WorkerCommand::CloseSubscribers { .. })), 0);
     }
 }
 
@@ -89,7 +89,7 @@ async fn idle_rooms_cost_a_scan_and_a_message_per_slot() {
 #[tokio::test(start_paused = true)]
 async fn active_rooms_are_served_while_the_recovery_waits_for_the_store() {
     let mut fixture = Fixture::new().await;
-    fixture.fail_over_without_telling().await;
+    fixture.fail_over_without_notifying().await;
     let (owner, early, late) = (fixture.cluster.node(2), fixture.rooms[0], fixture.rooms[1]);
     owner.post(fixture.bob, early, 1, "before the request").await.unwrap();
     // A refused post activates the room without an event.
@@ -98,20 +98,21 @@ async fn active_rooms_are_served_while_the_recovery_waits_for_the_store() {
     fixture.cluster.store.stall_scans(Some(Table::RoomHeads));
     let scans_before = fixture.cluster.store.scan_count(Table::RoomHeads);
     fixture.cluster.node(1).take_sent();
-    fixture.tell_listener();
-    pass(PROMPTLY).await;
+    fixture.notify_listener();
+    pass(SHORT_TIMEOUT).await;
     fixture.assert_received(1, early, &[2]);
     owner.post(fixture.bob, late, 1, "after the request").await.unwrap();
-    pass(PROMPTLY).await;
+    pass(SHORT_TIMEOUT).await;
     fixture.assert_received(1, late, &[2]);
 
     pass(Duration::from_secs(30)).await;
     assert_eq!(fixture.cluster.store.scan_count(Table::RoomHeads) - scans_before, RECOVERY_READS_MAX);
-    let requests = fixture.cluster.node(1).take_sent().iter().filter(|(_, message)| matches!(message, PeerMessage::Follow { .. })).count();
+    let requests =
+        fixture.cluster.node(1).take_sent().iter().filter(|(_, message)| matches!(message, PeerMessage::Subscribe { .. })).count();
     assert!(requests <= 4 * ROOMS, "{requests} requests");
 
     fixture.cluster.store.stall_scans(None);
-    pass(PROMPTLY).await;
+    pass(SHORT_TIMEOUT).await;
     let confirmed = fixture.take_confirmed();
     assert!(fixture.rooms.iter().all(|room| confirmed.contains(room)));
 }
@@ -135,14 +136,14 @@ async fn posts_do_not_wait_for_the_scan_of_their_slot() {
     fixture.cluster.fail_over(3, 2);
     for (room, after) in [(unchanged, 1), (behind, 2)] {
         let post = fixture.cluster.node(2).post(fixture.bob, room, after, "new owner");
-        tokio::time::timeout(PROMPTLY * 2, post).await.expect("the post does not wait").unwrap();
+        tokio::time::timeout(SHORT_TIMEOUT * 2, post).await.expect("the post does not wait").unwrap();
     }
     fixture.assert_received(2, unchanged, &[2]);
     fixture.assert_received(2, behind, &[2, 3]);
     fixture.assert_received(2, silent, &[]);
 
     drop(permits);
-    pass(PROMPTLY).await;
+    pass(SHORT_TIMEOUT).await;
     fixture.assert_received(2, behind, &[2, 3]);
     fixture.assert_received(2, silent, &[2]);
 }
@@ -176,10 +177,10 @@ async fn failing_store_is_retried_per_slot_with_backoff() {
     fixture.cluster.net.cut(NodeId(3), NodeId(1));
     fixture.cluster.node(3).post(fixture.bob, room, 1, "undelivered").await.unwrap();
     fixture.cluster.node(3).node.flush().await.unwrap();
-    fixture.fail_over_without_telling().await;
+    fixture.fail_over_without_notifying().await;
     fixture.cluster.store.fail_reads(usize::MAX);
     let before = fixture.head_reads();
-    fixture.tell_listener();
+    fixture.notify_listener();
     pass(Duration::from_secs(10)).await;
     let reads = fixture.head_reads() - before;
     assert!(reads <= 15 * MOVED_SLOTS, "{reads} reads");
@@ -207,6 +208,6 @@ async fn scan_skips_the_rooms_that_have_no_listener() {
     cluster.fail_over(3, 2);
     pass(Duration::from_secs(1)).await;
     assert_eq!([cluster.store.scan_count(Table::RoomHeads), cluster.store.get_count(Table::RoomHeads)], expected);
-    let confirmed = cluster.node(2).take_sent().iter().filter(|(_, message)| matches!(message, PeerMessage::Following { .. })).count();
+    let confirmed = cluster.node(2).take_sent().iter().filter(|(_, message)| matches!(message, PeerMessage::Subscribed { .. })).count();
     assert_eq!(confirmed, rooms.len());
 }

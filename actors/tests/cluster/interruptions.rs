@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use crate::support::{ClusterNode, TestCluster, connection_id, header};
 
 const ROOMS: usize = 60;
-const PROMPTLY: Duration = Duration::from_secs(2);
+const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await; // poll: paused time
@@ -66,12 +66,12 @@ impl Fixture {
 
     fn take_renewed(&self) -> Vec<RoomId> {
         let sent = self.entry().take_sent().into_iter();
-        sent.filter_map(|(_, message)| if let PeerMessage::Follow { room, .. } = message { Some(room) } else { None }).collect()
+        sent.filter_map(|(_, message)| if let PeerMessage::Subscribe { room, .. } = message { Some(room) } else { None }).collect()
     }
 
     async fn assert_live(&self, room: RoomId) {
         let seq = self.owner().post(self.bob, room, 1, "live").await.unwrap().seq;
-        timeout(PROMPTLY, self.entry().wait_for_broadcast(room, seq)).await.expect("the post arrives");
+        timeout(SHORT_TIMEOUT, self.entry().wait_for_broadcast(room, seq)).await.expect("the post arrives");
     }
 
     async fn status_of_ada(&self) -> Status {
@@ -133,7 +133,7 @@ async fn briefly_unresponsive_node_renews_only_what_changed() {
     });
     assert_eq!(batches[0], Some(*ada), "the removal ends her subscription before the next event");
     let has_received = async |filter: &dyn Fn(&ServerEvent) -> bool| {
-        timeout(PROMPTLY, fixture.entry().wait_for_event(1, |event| filter(event).then_some(()))).await.is_ok()
+        timeout(SHORT_TIMEOUT, fixture.entry().wait_for_event(1, |event| filter(event).then_some(()))).await.is_ok()
     };
     assert!(has_received(&|event| matches!(event, ServerEvent::Room(state) if state.room == joined)).await);
     assert!(
@@ -211,7 +211,7 @@ async fn batch_that_a_reset_lost_is_repeated_as_a_batch() {
     };
     let (ready, ()) = tokio::join!(node.attach(fixture.ada, 1, Vec::new()), reset);
     assert_eq!((ready.rooms.len(), node.wait_for_initial_sync(1).await.1), (ROOMS, Vec::new()));
-    assert!(!node.take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Follow { .. })));
+    assert!(!node.take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Subscribe { .. })));
     assert_eq!(node.rpc_count() - rpcs, 3, "one attachment and two batches");
 }
 
@@ -225,5 +225,8 @@ async fn posts_stay_on_time_when_links_reset_faster_than_the_cpu_could_renew_eve
         fixture.assert_live(*room).await;
         pass(1).await;
     }
-    assert_eq!(fixture.entry().count_commands(|command| matches!(command, WorkerCommand::Lose { .. } | WorkerCommand::Close { .. })), 0);
+    assert_eq!(
+        fixture.entry().count_commands(|command| matches!(command, WorkerCommand::CloseSubscribers { .. } | WorkerCommand::Close { .. })),
+        0
+    );
 }

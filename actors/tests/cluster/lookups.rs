@@ -85,7 +85,7 @@ async fn a_lookup_asks_every_owner_if_the_session_owner_is_down() {
 async fn a_session_owner_with_an_older_table_is_not_trusted() {
     let (cluster, user) = stable_cluster(4).await;
     let moved = schema::SlotId(2);
-    cluster.move_slots_without_telling(4, |slot, _| slot == moved, 1);
+    cluster.move_slots_without_notifying(4, |slot, _| slot == moved, 1);
     cluster.net.cut(NodeId(4), NodeId(1));
     let room = cluster.create_group(4, 4, user, &[]).await;
     assert_eq!(rooms(&cluster, 2, user).await, [room]);

@@ -34,12 +34,12 @@ async fn seed_rooms(cluster: &TestCluster, user: UserId, count: u64) {
 
 #[test]
 fn ten_thousand_busy_rooms_fit_in_one_link_frame() {
-    let mark = ReadMarker { seq: 1_000_000, ordinal: 1_000_000, delivered: 1_000_000 };
+    let marker = ReadMarker { seq: 1_000_000, ordinal: 1_000_000, delivered: 1_000_000 };
     let session_room = SessionRoom {
         room: RoomId::default(),
         role: Role::Moderator,
         since: 1_000_000,
-        mark,
+        marker,
         unread_from: None,
         mentions: Vec::new(),
         draft: String::new(),
@@ -50,7 +50,7 @@ fn ten_thousand_busy_rooms_fit_in_one_link_frame() {
 #[test]
 fn the_presence_of_a_user_at_the_room_limit_fits_in_one_link_frame() {
     let (user, rooms) = (UserId::default(), vec![RoomId::default(); limits::CONNECTED_ROOMS_MAX]);
-    let seen = PeerMessage::Seen { user, status: Status::Offline, last_seen: Some(u64::MAX), rooms: rooms.clone() };
+    let seen = PeerMessage::Presence { user, status: Status::Offline, last_seen: Some(u64::MAX), rooms: rooms.clone() };
     assert!(to_msgpack(&seen).len() < LINK_BYTES_MAX);
     assert!(to_msgpack(&PeerRequest::Presence { user, rooms, users: vec![user; limits::PAGE_MAX] }).len() < LINK_BYTES_MAX);
 }

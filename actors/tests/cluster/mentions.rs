@@ -24,8 +24,8 @@ impl Chat {
         let room = cluster.create_group(1, 1, author, &[reader]).await;
         Self { cluster, room, author, reader, connections: 100 }
     }
-    async fn execute(&self, act: RoomCommand) {
-        self.cluster.node(3).execute(self.author, header(self.room, 1), act).await.unwrap();
+    async fn execute(&self, command: RoomCommand) {
+        self.cluster.node(3).execute(self.author, header(self.room, 1), command).await.unwrap();
     }
     async fn post(&self, text: &str) -> u64 {
         self.cluster.node(3).post(self.author, self.room, 1, text).await.unwrap().seq

@@ -38,7 +38,7 @@ async fn handed_over_room_accepts_a_post_without_store_reads() {
     cluster.node(1).post(ada, room, 1, "here").await.unwrap();
     cluster.node(1).node.flush().await.unwrap();
     cluster.move_slots(2, |_, _| true);
-    cluster.node(1).wait_for_sent(|to, message| to.0 == 2 && matches!(message, PeerMessage::Awake { .. })).await;
+    cluster.node(1).wait_for_sent(|to, message| to.0 == 2 && matches!(message, PeerMessage::RoomHandover { .. })).await;
     // This read waits until node 2 serves the room.
     assert_eq!(cluster.node(2).events(ada, room).await.len(), 2);
     cluster.store.fail_reads(usize::MAX);

@@ -105,9 +105,9 @@ async fn messages_for_posts(
 fn message_kind(message: &PeerMessage, expected_room: RoomId) -> Option<&'static str> {
     match message {
         PeerMessage::Requests { room, requests, .. } if *room == expected_room && requests.len() == 1 => Some("requests"),
-        PeerMessage::Answered { outcomes } if matches!(outcomes[..], [(_, Outcome::Landed(_))]) => Some("answered"),
-        PeerMessage::Shown { room, events, .. } if *room == expected_room && events.len() == 1 => Some("shown"),
-        PeerMessage::Online { .. } | PeerMessage::Told { event: ServerEvent::Online(_), .. } => None,
+        PeerMessage::Outcomes { outcomes } if matches!(outcomes[..], [(_, Outcome::Committed(_))]) => Some("answered"),
+        PeerMessage::Events { room, events, .. } if *room == expected_room && events.len() == 1 => Some("shown"),
+        PeerMessage::Online { .. } | PeerMessage::Ephemeral { event: ServerEvent::Online(_), .. } => None,
         other => panic!("unexpected message for a post: {other:?}"),
     }
 }
@@ -123,7 +123,7 @@ async fn repeated_subscribe_requests_share_one_read_and_response() {
     cluster.node(2).take_sent();
     cluster.node(2).node.reader().forget_room(room);
     cluster.store.stall_reads(true);
-    let subscribe = |ask| cluster.node(1).send(2, &PeerMessage::Follow { room, known: None, ask, view: None });
+    let subscribe = |request_id| cluster.node(1).send(2, &PeerMessage::Subscribe { room, known: None, ask: request_id, view: None });
     (0..5).for_each(|_| subscribe(7));
     tokio::time::sleep(std::time::Duration::from_millis(100)).await; // poll: paused time, until all requests have arrived
     cluster.store.stall_reads(false);
@@ -134,7 +134,7 @@ async fn repeated_subscribe_requests_share_one_read_and_response() {
         .node(2)
         .take_sent()
         .into_iter()
-        .filter_map(|(_, message)| if let PeerMessage::Following { ask, .. } = message { Some(ask) } else { None })
+        .filter_map(|(_, message)| if let PeerMessage::Subscribed { request_id, .. } = message { Some(request_id) } else { None })
         .collect();
     assert_eq!(confirmed, [7, 8]);
 }

@@ -51,7 +51,7 @@ async fn user_stays_online_while_the_session_moves() {
         settle().await;
     }
     // The new session owner gets the table last.
-    cluster.move_slots_without_telling(1, |slot, _| slot == cluster.session_slot(bob), 1);
+    cluster.move_slots_without_notifying(1, |slot, _| slot == cluster.session_slot(bob), 1);
     tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time, while only the other nodes have the table
     cluster.move_slots(1, |_, _| false);
     settle().await;
@@ -107,7 +107,7 @@ async fn disconnect_during_a_session_move_is_reported_as_offline() {
     settle().await;
     let before = times_offline(&cluster, bob);
     // The new session owner lacks the table, so the attach request is retried.
-    cluster.move_slots_without_telling(2, |slot, _| slot == cluster.session_slot(bob), 2);
+    cluster.move_slots_without_notifying(2, |slot, _| slot == cluster.session_slot(bob), 2);
     cluster.node(1).wait_for_attach_request(bob, 2).await;
     cluster.node(1).node.detach(bob, connection_id(1));
     cluster.move_slots(2, |_, _| false);
@@ -202,7 +202,7 @@ async fn with_unsaved_marker(at_node: u64) -> (TestCluster, UserId, RoomId, u64)
     let seq = cluster.node(1).post(ann, room, 1, "read").await.unwrap().seq;
     cluster.node(at_node).attach(bob, 1, Vec::new()).await;
     let is_marker = |op: &Op| matches!(op, Op::PutMax { key, .. } if key.table == Table::Markers);
-    cluster.store.set_faults(move |op| if is_marker(op) { Fault::Never } else { Fault::None });
+    cluster.store.set_faults(move |op| if is_marker(op) { Fault::Dropped } else { Fault::None });
     cluster.node(at_node).node.handle_client_event(bob, connection_id(1), ClientEvent::Read(Read { id: 4, room, seq, ordinal: 1 }));
     cluster.node(at_node).wait_for_event(1, |event| matches!(event, ServerEvent::Ok(done) if done.id == 4).then_some(())).await;
     (cluster, bob, room, seq)

@@ -42,7 +42,7 @@ async fn reason_reaches_callers_and_connections_on_the_owner_and_on_another_node
         assert_eq!(response.await, Err(denial()), "node {n}");
 
         let reply = Destination::Connection { connection: connection_id(7), id: 5 };
-        entry.node.submit([Submission { user, header: header(room, 1), act: post("hello"), destination: reply }]);
+        entry.node.submit([Submission { user, header: header(room, 1), command: post("hello"), destination: reply }]);
         let error = |command: &WorkerCommand| match command {
             WorkerCommand::Send { event, .. } if matches!(event.event(), ServerEvent::Error(_)) => Some(event.bytes(Format::Json).clone()),
             _ => None,

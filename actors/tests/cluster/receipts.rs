@@ -166,7 +166,7 @@ async fn delivery_receipt_that_a_link_loses_is_sent_again() {
 #[tokio::test(start_paused = true)]
 async fn delivery_receipts_are_stored_after_a_store_outage_and_by_a_flush() {
     let fixture = Fixture::new().await;
-    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMax { .. }) { Fault::Never } else { Fault::None });
+    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMax { .. }) { Fault::Dropped } else { Fault::None });
     fixture.deliver(2, HEAD);
     pass(UNTIL_STORED_S).await;
     assert_eq!(fixture.listed().await, []);
@@ -248,7 +248,7 @@ async fn signals_start_no_task_and_activate_no_session() {
 #[tokio::test(start_paused = true)]
 async fn marker_that_the_store_lacks_outlasts_the_sessions_snapshot() {
     let fixture = Fixture::new().await;
-    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMax { .. }) { Fault::Never } else { Fault::None });
+    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMax { .. }) { Fault::Dropped } else { Fault::None });
     fixture.read(2, HEAD);
     fixture.cluster.node(entry_of(2)).node.detach(user(2), connection_id(2));
     pass(400).await;

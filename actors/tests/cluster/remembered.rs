@@ -45,8 +45,8 @@ impl Fixture {
         (result, self.reads() - before)
     }
 
-    async fn execute(&self, act: RoomCommand) -> u64 {
-        self.cluster.node(1).execute(self.ada, header(self.rooms[0], 2), act).await.unwrap().seq
+    async fn execute(&self, command: RoomCommand) -> u64 {
+        self.cluster.node(1).execute(self.ada, header(self.rooms[0], 2), command).await.unwrap().seq
     }
 }
 
@@ -150,8 +150,8 @@ async fn a_returning_owner_uses_nothing_from_its_earlier_tenure() {
     cluster.move_slots(2, |_, _| true);
     let mention = cluster.node(2).post(bob, room, 2, &format!("<@{ada}>")).await.unwrap().seq;
     let settings = RoomSettings { name: "renamed".into(), ..RoomSettings::default() };
-    for act in [RoomCommand::Settings { settings }, RoomCommand::Kick { user: bob }] {
-        cluster.node(2).execute(ada, header(room, 2), act).await.unwrap();
+    for command in [RoomCommand::Settings { settings }, RoomCommand::Kick { user: bob }] {
+        cluster.node(2).execute(ada, header(room, 2), command).await.unwrap();
     }
     pass(QUIET).await;
     cluster.move_slots(1, |_, _| true);

@@ -36,8 +36,8 @@ impl Fixture {
         Self { cluster, room, creator, member }
     }
 
-    async fn execute(&self, act: RoomCommand) -> u64 {
-        self.cluster.node(1).execute(self.creator, header(self.room, 1), act).await.unwrap().seq
+    async fn execute(&self, command: RoomCommand) -> u64 {
+        self.cluster.node(1).execute(self.creator, header(self.room, 1), command).await.unwrap().seq
     }
 
     /// Loses what has been held since the link was cut.
@@ -283,7 +283,7 @@ async fn marker_that_another_device_has_received_survives_a_crash() {
     let mut fixture = Fixture::new().await;
     let (room, member) = (fixture.room, fixture.member);
     fixture.cluster.node(2).attach(member, 2, Vec::new()).await;
-    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Never } else { Fault::None });
+    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Dropped } else { Fault::None });
     fixture.cluster.node(2).node.handle_client_event(member, connection_id(2), ClientEvent::Read(Read { id: 1, room, seq: 3, ordinal: 2 }));
     fixture.cluster.node(3).wait_for_event(1, |event| matches!(event, ServerEvent::Read(_)).then_some(())).await;
     fixture.cluster.fail_over(2, 1);
@@ -321,7 +321,7 @@ async fn replaced_session_does_not_acknowledge_the_status_that_it_already_has() 
     let choose = async |node, id, status| is_acknowledged(&cluster, node, member, ClientEvent::Presence(Presence { id, status })).await;
     assert!(choose(2, 1, Status::Online).await);
     [1, 3].into_iter().for_each(|node| cluster.net.cut(NodeId(node), NodeId(2)));
-    cluster.move_slots_without_telling(1, |_, owner| owner == NodeId(2), 2);
+    cluster.move_slots_without_notifying(1, |_, owner| owner == NodeId(2), 2);
     tokio::time::sleep(Duration::from_millis(500)).await; // poll: paused time, until the successor serves the session
     assert!(choose(3, 2, Status::Invisible).await);
     assert!(!choose(2, 3, Status::Online).await);
@@ -332,7 +332,7 @@ async fn repeated_marker_is_not_acknowledged_while_its_unread_flag_is_still_stor
     let Fixture { cluster, room, member, .. } = Fixture::new().await;
     let read = |id| ClientEvent::Read(Read { id, room, seq: 3, ordinal: 2 });
     assert!(is_acknowledged(&cluster, 3, member, ClientEvent::Unread(Unread { id: 1, room, from: Some(2) })).await);
-    cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Never } else { Fault::None });
+    cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Dropped } else { Fault::None });
     for id in [2, 3] {
         assert!(!is_acknowledged(&cluster, 3, member, read(id)).await);
     }

@@ -38,7 +38,7 @@ async fn remote_sender_gets_its_acknowledgement_and_the_event() {
     let room = cluster.create_group(1, 1, user, &[]).await;
     cluster.node(2).attach(user, 7, Vec::new()).await;
     let reply = Destination::Connection { connection: connection_id(7), id: 5 };
-    cluster.node(2).node.submit([Submission { user, header: header(room, 1), act: post("hello"), destination: reply }]);
+    cluster.node(2).node.submit([Submission { user, header: header(room, 1), command: post("hello"), destination: reply }]);
     let seq = cluster
         .node(2)
         .wait_for_event(7, |event| if let ServerEvent::Ok(done) = event { done.seq.filter(|_| done.id == 5) } else { None })
@@ -111,7 +111,7 @@ async fn removed_member_stays_subscribed_until_the_removal_arrives() {
         // The session handles this after the removal.
         let next = cluster.create_group(1, 1, ada, &[bob]).await;
         entry.wait_for_event(1, |event| matches!(event, ServerEvent::Room(state) if state.room == next).then_some(())).await;
-        assert_eq!(entry.count_commands(|command| matches!(command, WorkerCommand::Part { .. })), 0);
+        assert_eq!(entry.count_commands(|command| matches!(command, WorkerCommand::Leave { .. })), 0);
 
         cluster.node(1).execute(ada, header(room, 1), RoomCommand::Kick { user: bob }).await.unwrap();
         entry.wait_for(|command| matches!(command, WorkerCommand::Batch { removed: Some(user), .. } if *user == bob).then_some(())).await;

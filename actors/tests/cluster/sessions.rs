@@ -68,7 +68,7 @@ async fn request_to_an_unreachable_or_former_session_owner_fails() {
     let room = cluster.create_group(1, 1, user, &[]).await;
     cluster.node(1).attach(user, 1, Vec::new()).await;
     // The slot has moved to node 2, but node 1 has the old table.
-    cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(3), 1);
+    cluster.move_slots_without_notifying(2, |_, owner| owner == NodeId(3), 1);
     cluster.node(1).node.handle_client_event(user, connection_id(1), ClientEvent::Read(Read { id: 5, room, seq: 1, ordinal: 0 }));
     cluster.node(1).wait_for_event(1, unavailable(5)).await;
 }
@@ -180,7 +180,7 @@ async fn session_owner_that_skipped_a_table_finds_rooms_joined_meanwhile() {
     cluster.node(2).node.handle_client_event(bob, connection_id(1), ClientEvent::Draft(Draft { id: 5, room: old, text: "half a".into() }));
     cluster.node(2).wait_for_event(1, |event| matches!(event, ServerEvent::Ok(done) if done.id == 5).then_some(())).await;
     tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
-    cluster.move_slots_without_telling(1, |_, owner| owner == NodeId(2), 2);
+    cluster.move_slots_without_notifying(1, |_, owner| owner == NodeId(2), 2);
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
     cluster.move_slots(2, |slot, _| slot == cluster.session_slot(bob));
     let joined = cluster.node(2).wait_for_event(1, |event| matches!(event, ServerEvent::Room(state) if state.room == room).then_some(()));
@@ -191,7 +191,7 @@ async fn session_owner_that_skipped_a_table_finds_rooms_joined_meanwhile() {
 async fn attachment_made_before_the_table_is_applied_survives_it() {
     let cluster = TestCluster::new(3).await;
     let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(3));
-    cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(3), 2);
+    cluster.move_slots_without_notifying(2, |_, owner| owner == NodeId(3), 2);
     let table = cluster.table.lock().clone();
     let previous = cluster.node(2).update_ring(&table).unwrap();
     cluster.node(1).attach(bob, 1, Vec::new()).await;
@@ -207,7 +207,7 @@ async fn invitation_sent_to_a_former_session_owner_reaches_the_new_one() {
     let session_slot = cluster.session_slot(ada);
     cluster.node(3).attach(ada, 1, Vec::new()).await;
     tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
-    cluster.move_slots_without_telling(3, |slot, _| slot == session_slot, 1);
+    cluster.move_slots_without_notifying(3, |slot, _| slot == session_slot, 1);
     cluster.node(3).wait_for_membership_lookups(ada, 1).await;
     let room = cluster.create_group(1, 1, bob, &[ada]).await;
     cluster.move_slots(1, |_, _| false);

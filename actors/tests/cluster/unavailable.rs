@@ -69,7 +69,7 @@ fn count_behind(node: &ClusterNode) -> usize {
 }
 
 fn count_closes(node: &ClusterNode) -> usize {
-    node.count_commands(|command| matches!(command, WorkerCommand::Close { .. } | WorkerCommand::Lose { .. }))
+    node.count_commands(|command| matches!(command, WorkerCommand::Close { .. } | WorkerCommand::CloseSubscribers { .. }))
 }
 
 fn cut_both_ways(cluster: &TestCluster, a: u64, b: u64) {
@@ -80,7 +80,7 @@ fn cut_both_ways(cluster: &TestCluster, a: u64, b: u64) {
 /// Makes the journals of node 3's slots unreachable, as that node finds them when it has lost its store.
 fn fail_journals_of_node_3(cluster: &TestCluster) {
     cluster.store.set_faults(|op| match op {
-        Op::Fence { slot, .. } if slot.0 % 3 == 2 => Fault::Never,
+        Op::Fence { slot, .. } if slot.0 % 3 == 2 => Fault::Dropped,
         _ => Fault::None,
     });
 }
@@ -285,7 +285,7 @@ async fn retries_do_not_grow_with_the_waiting_connections_and_end_with_them() {
         cluster.node(1).take_sent();
         pass(60).await;
         let after = cluster.node(1).rpc_count();
-        after - before + cluster.node(1).take_sent().iter().filter(|(_, message)| matches!(message, PeerMessage::Follow { .. })).count()
+        after - before + cluster.node(1).take_sent().iter().filter(|(_, message)| matches!(message, PeerMessage::Subscribe { .. })).count()
     };
     hello(&cluster, ada, 0, Vec::new()).await;
     let for_one = requests_in_a_minute().await;

@@ -43,18 +43,18 @@ async fn a_reply_that_is_lost_across_a_takeover_causes_no_duplicate() {
 
 #[tokio::test(start_paused = true)]
 async fn a_non_members_request_is_found_beyond_the_short_search_range() {
-    for (sender, act, stores_key) in [(UserId::SYSTEM, post("once"), false), (user(2), RoomCommand::Leave, true)] {
+    for (sender, command, stores_key) in [(UserId::SYSTEM, post("once"), false), (user(2), RoomCommand::Leave, true)] {
         let mut cluster = TestCluster::new(3).await;
         let room = cluster.create_group(2, 2, user(1), &[user(2)]).await;
-        let header = cluster.node(1).node.unkeyed_header(room, &act).await;
-        let seq = cluster.node(1).execute(sender, header, act.clone()).await.unwrap().seq;
+        let header = cluster.node(1).node.unkeyed_header(room, &command).await;
+        let seq = cluster.node(1).execute(sender, header, command.clone()).await.unwrap().seq;
         for after in seq..seq + BEYOND_NON_MEMBER_SEARCH {
             cluster.node(2).post(user(1), room, after, "later").await.unwrap();
         }
         cluster.node(2).node.flush().await.unwrap();
 
         cluster.fail_over(2, 3);
-        assert_eq!(cluster.node(1).execute(sender, header, act).await.unwrap().seq, seq);
+        assert_eq!(cluster.node(1).execute(sender, header, command).await.unwrap().seq, seq);
         assert_eq!(cluster.store.get(RequestKey::key_of(room, sender, header.cmid)).await.unwrap().is_some(), stores_key);
     }
 }

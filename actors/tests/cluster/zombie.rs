@@ -11,7 +11,7 @@ async fn stale_owner_acknowledges_nothing_and_its_request_commits_once() {
     let cluster = TestCluster::new(3).await;
     let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
-    cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(1), 1);
+    cluster.move_slots_without_notifying(2, |_, owner| owner == NodeId(1), 1);
     // The new owner has fenced the slot by the time it responds.
     assert_eq!(cluster.node(2).post(bob, room, 1, "at the next owner").await.unwrap().seq, 2);
     let mut pending = cluster.node(1).submit(ada, header(room, 1), post("at the one before"));
@@ -46,7 +46,7 @@ async fn stale_owner_rejects_nothing_permanently() {
     let cluster = TestCluster::new(2).await;
     let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
-    cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(1), 1);
+    cluster.move_slots_without_notifying(2, |_, owner| owner == NodeId(1), 1);
     assert_eq!(cluster.node(2).post(ada, room, 1, "at the next owner").await.unwrap().seq, 2);
     let react = || RoomCommand::React { target: 2, emoji: "+1".into(), on: true };
     assert_eq!(cluster.node(1).execute(ada, header(room, 1), react()).await.unwrap_err(), ErrorCode::Unavailable, "node 1 lacks the post");
@@ -61,7 +61,7 @@ async fn owner_that_skipped_a_table_reads_the_events_it_missed() {
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
     cluster.node(1).attach(ada, 1, Vec::new()).await;
     assert_eq!(cluster.node(1).events(ada, room).await.len(), 1);
-    cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(1), 1);
+    cluster.move_slots_without_notifying(2, |_, owner| owner == NodeId(1), 1);
     assert_eq!(cluster.node(2).post(bob, room, 1, "at the next owner").await.unwrap().seq, 2);
     // Node 1 receives only the second of the two tables.
     cluster.move_slots(1, |_, _| true);

@@ -66,7 +66,7 @@ fn reader(events: &[Event], projected: usize) -> Reader {
     let projector = Projector {
         reader: reader.clone(),
         journal,
-        bell: wakeup,
+        projector_wakeup: wakeup,
         config: actors::Config { slots: 1, ..actors::Config::default() },
         projected: Box::new(|_, _| ()),
     };

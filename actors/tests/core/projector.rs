@@ -45,8 +45,13 @@ fn watermarks_with_refill(blocks: &[u64], more: u64) -> Vec<(u16, u64)> {
             push(&refilled, slot, *pushed);
         }
     });
-    let projector =
-        Projector { reader, journal: Arc::new(store), bell: Arc::default(), config: Config { slots, ..Config::default() }, projected };
+    let projector = Projector {
+        reader,
+        journal: Arc::new(store),
+        projector_wakeup: Arc::default(),
+        config: Config { slots, ..Config::default() },
+        projected,
+    };
     run_to_completion(projector.flush()).unwrap();
     order.lock().clone()
 }
@@ -91,7 +96,8 @@ fn room_head_is_written_after_all_other_rows() {
     let reader = Reader::new(Arc::new(store.clone()), ring);
     reader.slot_tail(SlotId(0)).push(1, (1..=200).map(|seq| event(SlotId(0), seq)).collect());
     let config = Config { slots: 1, ..Config::default() };
-    let projector = Projector { reader, journal: Arc::new(store), bell: Arc::default(), config, projected: Box::new(|_, _| {}) };
+    let projector =
+        Projector { reader, journal: Arc::new(store), projector_wakeup: Arc::default(), config, projected: Box::new(|_, _| {}) };
     run_to_completion(projector.flush()).unwrap();
     let calls = tables.lock();
     let is_head = |table: &record::Table| *table == record::Table::RoomHeads;
@@ -115,7 +121,8 @@ fn a_round_writes_history_in_key_order_and_one_head_per_room() {
     let events: Vec<Arc<Event>> = (1..=200).flat_map(|seq| [event(SlotId(1), seq), event(SlotId(0), seq)]).collect();
     reader.slot_tail(SlotId(0)).push(1, events.clone());
     let config = Config { slots: 1, ..Config::default() };
-    let projector = Projector { reader, journal: Arc::new(store), bell: Arc::default(), config, projected: Box::new(|_, _| {}) };
+    let projector =
+        Projector { reader, journal: Arc::new(store), projector_wakeup: Arc::default(), config, projected: Box::new(|_, _| {}) };
     run_to_completion(projector.flush()).unwrap();
 
     let mut expected: Vec<Write> = events.iter().map(|event| Write::put(&record::HistoryRow(Event::clone(event)), event.seq)).collect();

@@ -56,36 +56,36 @@ impl Script {
         match words[0] {
             "ask" => {
                 let prev = words[5].strip_prefix("prev=").map(cmid);
-                let order = RequestHeader { id: 0, room: ROOM, cmid: cmid(words[3]), after: number(4), prev };
+                let header = RequestHeader { id: 0, room: ROOM, cmid: cmid(words[3]), after: number(4), prev };
                 let text = words[words.len() - 1];
-                let act =
+                let command =
                     if text == "join!" { RoomCommand::Join } else { RoomCommand::Post { text: text.into(), reply: None, origin: None } };
-                Input::Ask(RoomRequest { token: number(1), user: user(number(2) as u8), order, act })
+                Input::Request(RoomRequest { token: number(1), user: user(number(2) as u8), header, command })
             }
             "applied" => Input::Applied(self.submitted.drain(..number(1) as usize).collect()),
             "searched" => {
                 let found = (words[3] == "found").then(|| message(number(4), cmid(words[5]), words[6]));
-                Input::Learned { token: number(1), fact: Fact::Searched { upto: number(2), found, prev_found: words[3] == "prev" } }
+                Input::Fetched { token: number(1), fact: Fact::Searched { upto: number(2), found, prev_found: words[3] == "prev" } }
             }
-            "ours" => Input::Learned { token: number(1), fact: Fact::Ours },
-            "failed" => Input::NotLearned { token: number(1), code: schema::ErrorCode::Unavailable },
+            "ours" => Input::Fetched { token: number(1), fact: Fact::Ownership },
+            "failed" => Input::FetchFailed { token: number(1), code: schema::ErrorCode::Unavailable },
             other => panic!("no such input: {other}"),
         }
     }
 
     fn print(&mut self, effect: Effect) -> String {
         match effect {
-            Effect::Learn { token, need: Need::Search { from, upto, cmid, .. } } => {
+            Effect::Fetch { token, need: Need::Search { from, upto, cmid, .. } } => {
                 format!("-> {token} searches {from}..={upto} for {}", name(cmid))
             }
-            Effect::Learn { token, need } => format!("-> {token} needs {need:?}"),
+            Effect::Fetch { token, need } => format!("-> {token} needs {need:?}"),
             Effect::Submit(event) => {
                 self.submitted.push(event.clone());
                 format!("-> submit {} as {}", name(event.cmid), event.seq)
             }
-            Effect::Answer { token, outcome: Outcome::Landed { seq, .. } } => format!("-> answer {token}: landed at {seq}"),
-            Effect::Answer { token, outcome: Outcome::Refused(refused) } => format!("-> answer {token}: {}", refused.code.text()),
-            Effect::Show(events) => format!("-> show {:?}", events.iter().map(|e| e.seq).collect::<Vec<_>>()),
+            Effect::Respond { token, outcome: Outcome::Committed { seq, .. } } => format!("-> answer {token}: landed at {seq}"),
+            Effect::Respond { token, outcome: Outcome::Refused(refused) } => format!("-> answer {token}: {}", refused.code.text()),
+            Effect::Broadcast(events) => format!("-> show {:?}", events.iter().map(|e| e.seq).collect::<Vec<_>>()),
         }
     }
 }
@@ -251,20 +251,20 @@ fn predecessor_found_by_the_first_of_two_searches_counts() {
     let mut core = Core::new(ROOM, activated(200, 205));
     let mut effects = Vec::new();
     let post = |text: &str| RoomCommand::Post { text: text.into(), reply: None, origin: None };
-    let order = RequestHeader { id: 0, room: ROOM, cmid: cmid("b"), after: 150, prev: Some(cmid("a")) };
-    core.handle(Input::Ask(RoomRequest { token: 1, user: user(1), order, act: post("hi") }), 1_000, &mut effects);
+    let header = RequestHeader { id: 0, room: ROOM, cmid: cmid("b"), after: 150, prev: Some(cmid("a")) };
+    core.handle(Input::Request(RoomRequest { token: 1, user: user(1), header, command: post("hi") }), 1_000, &mut effects);
     // Meanwhile, enough messages arrive to evict the room's recent events.
     for token in 2..302 {
-        let order =
+        let header =
             RequestHeader { id: 0, room: ROOM, cmid: Cmid(Uuid::from_u128(7 << 76 | u128::from(token))), after: 203 + token, prev: None };
-        core.handle(Input::Ask(RoomRequest { token, user: user(2), order, act: post("x") }), 100_000 * token, &mut effects);
+        core.handle(Input::Request(RoomRequest { token, user: user(2), header, command: post("x") }), 100_000 * token, &mut effects);
         let submitted = effects.drain(..).find_map(|e| if let Effect::Submit(event) = e { Some(event) } else { None });
         core.handle(Input::Applied(vec![submitted.expect("the post is admitted")]), 100_000 * token, &mut effects);
     }
     effects.clear();
-    core.handle(Input::Learned { token: 1, fact: Fact::Searched { upto: 199, found: None, prev_found: true } }, 0, &mut effects);
-    let Some(Effect::Learn { need: Need::Search { from: 200, upto, .. }, .. }) = effects.pop() else { panic!("expected a second search") };
-    core.handle(Input::Learned { token: 1, fact: Fact::Searched { upto, found: None, prev_found: false } }, 0, &mut effects);
+    core.handle(Input::Fetched { token: 1, fact: Fact::Searched { upto: 199, found: None, prev_found: true } }, 0, &mut effects);
+    let Some(Effect::Fetch { need: Need::Search { from: 200, upto, .. }, .. }) = effects.pop() else { panic!("expected a second search") };
+    core.handle(Input::Fetched { token: 1, fact: Fact::Searched { upto, found: None, prev_found: false } }, 0, &mut effects);
     assert!(matches!(&effects[..], [Effect::Submit(event)] if event.cmid == cmid("b")), "{effects:?}");
 }
 
@@ -303,9 +303,9 @@ fn times_at(level: FeatureLevel, now_ms: u64) -> Vec<u64> {
     core.set_feature_level(level);
     let mut effects = Vec::new();
     for (token, name) in [(1, "a"), (2, "b")] {
-        let order = RequestHeader { id: 0, room: ROOM, cmid: cmid(name), after: 5, prev: None };
-        let act = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
-        core.handle(Input::Ask(RoomRequest { token, user: user(1), order, act }), now_ms, &mut effects);
+        let header = RequestHeader { id: 0, room: ROOM, cmid: cmid(name), after: 5, prev: None };
+        let command = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
+        core.handle(Input::Request(RoomRequest { token, user: user(1), header, command }), now_ms, &mut effects);
     }
     effects.iter().filter_map(|e| if let Effect::Submit(event) = e { Some(event.at) } else { None }).collect()
 }
@@ -328,10 +328,10 @@ fn room_returns_to_the_present_only_from_further_ahead_than_its_traffic_explains
     let next_time = |head: u64, ahead_ms: u64| {
         let mut state = activated(head, head);
         state.at = NOW + ahead_ms;
-        let order = RequestHeader { id: 0, room: ROOM, cmid: cmid("a"), after: head, prev: None };
-        let act = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
+        let header = RequestHeader { id: 0, room: ROOM, cmid: cmid("a"), after: head, prev: None };
+        let command = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
         let mut effects = Vec::new();
-        Core::new(ROOM, state).handle(Input::Ask(RoomRequest { token: 1, user: user(1), order, act }), NOW, &mut effects);
+        Core::new(ROOM, state).handle(Input::Request(RoomRequest { token: 1, user: user(1), header, command }), NOW, &mut effects);
         effects.iter().find_map(|effect| if let Effect::Submit(event) = effect { Some(event.at - NOW) } else { None }).unwrap()
     };
     assert_eq!(next_time(5, TOLERANCE_MS), TOLERANCE_MS + 1);
@@ -382,10 +382,10 @@ fn import(core: &mut Core, posts: &[(&str, Option<&str>)]) -> Vec<(u64, Option<u
     let mut effects = Vec::new();
     for &(name, root) in posts {
         let thread = root.map(|root| Thread { root: reference_to(id(root)), broadcast: false });
-        let act =
+        let command =
             RoomCommand::post(Message { text: name.into(), origin: Some(Origin { at: 1, thread: None }), thread, ..Default::default() });
-        let order = RequestHeader { id: 0, room: ROOM, cmid: id(name), after, prev: None };
-        core.handle(Input::Ask(RoomRequest { token: 1, user: user(1), order, act }), 1_000, &mut effects);
+        let header = RequestHeader { id: 0, room: ROOM, cmid: id(name), after, prev: None };
+        core.handle(Input::Request(RoomRequest { token: 1, user: user(1), header, command }), 1_000, &mut effects);
     }
     let admitted = |effect: Effect| {
         let Effect::Submit(event) = effect else { return None };

@@ -41,21 +41,21 @@ fn state(kind: RoomKind, role: Option<Role>, archived: bool) -> State {
 }
 
 /// Returns the outcome for one role. In lookups, all users but `UNKNOWN_USER` exist, and all of those but `OUTSIDER` are in the workspace.
-fn outcome(kind: RoomKind, role: Option<Role>, archived: bool, act: RoomCommand) -> &'static str {
+fn outcome(kind: RoomKind, role: Option<Role>, archived: bool, command: RoomCommand) -> &'static str {
     let mut core = Core::new(ROOM, state(kind, role, archived));
-    let order = RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: 3, prev: None };
+    let header = RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: 3, prev: None };
     let mut effects = Vec::new();
-    core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order, act }), 10, &mut effects);
-    while let Some(Effect::Learn { token, need }) = effects.first() {
+    core.handle(Input::Request(RoomRequest { token: 1, user: user(REQUESTER), header, command }), 10, &mut effects);
+    while let Some(Effect::Fetch { token, need }) = effects.first() {
         let fact = match need {
-            Need::Colleagues { workspace, users } => {
+            Need::WorkspaceMembers { workspace, users } => {
                 let are = !users.contains(&user(OUTSIDER)) && !users.contains(&user(UNKNOWN_USER));
-                Fact::Colleagues { workspace: *workspace, users: users.clone(), are }
+                Fact::WorkspaceMembers { workspace: *workspace, users: users.clone(), are }
             }
             Need::Workspace { .. } => {
                 Fact::Workspace { access: schema::authz::Workspace { role: Some(Role::Member), archived: false }, is_workspace: true }
             }
-            Need::People { users } => Fact::People { users: users.clone(), known: !users.contains(&user(UNKNOWN_USER)) },
+            Need::Accounts { users } => Fact::Accounts { users: users.clone(), known: !users.contains(&user(UNKNOWN_USER)) },
             // Message 3 has one text reaction by the requester, and message 2 has the maximum number.
             Need::Reactions { target: 3, .. } => Fact::Reactions(vec![("mine".into(), true)]),
             Need::Reactions { .. } => {
@@ -65,11 +65,11 @@ fn outcome(kind: RoomKind, role: Option<Role>, archived: bool, act: RoomCommand)
         };
         let token = *token;
         effects.clear();
-        core.handle(Input::Learned { token, fact }, 10, &mut effects);
+        core.handle(Input::Fetched { token, fact }, 10, &mut effects);
     }
     match effects.first() {
         Some(Effect::Submit(_)) => "yes",
-        Some(Effect::Answer { outcome: Outcome::Refused(refused), .. }) => refused.code.text(),
+        Some(Effect::Respond { outcome: Outcome::Refused(refused), .. }) => refused.code.text(),
         other => panic!("{other:?}"),
     }
 }
@@ -226,30 +226,34 @@ fn last_owner_cannot_leave_or_step_down_while_members_remain() {
     let order = |n: u8| RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([n; 16]), after: 3, prev: None };
     let mut effects = Vec::new();
     let demote = RoomCommand::Role { user: user(REQUESTER), role: Role::Member };
-    core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order: order(3), act: RoomCommand::Leave }), 10, &mut effects);
-    core.handle(Input::Ask(RoomRequest { token: 2, user: user(REQUESTER), order: order(4), act: demote }), 10, &mut effects);
+    core.handle(
+        Input::Request(RoomRequest { token: 1, user: user(REQUESTER), header: order(3), command: RoomCommand::Leave }),
+        10,
+        &mut effects,
+    );
+    core.handle(Input::Request(RoomRequest { token: 2, user: user(REQUESTER), header: order(4), command: demote }), 10, &mut effects);
     let rejected: Vec<_> = effects
         .iter()
-        .map(|e| matches!(e, Effect::Answer { outcome: Outcome::Refused(refused), .. } if refused.code == schema::ErrorCode::LastOwner))
+        .map(|e| matches!(e, Effect::Respond { outcome: Outcome::Refused(refused), .. } if refused.code == schema::ErrorCode::LastOwner))
         .collect();
     assert_eq!(rejected, [true, true]);
 }
 
 /// Returns the rejection message for a command by the room's owner or creator.
-fn rejection_message(kind: RoomKind, room: RoomId, act: RoomCommand) -> &'static str {
-    let state = if let RoomCommand::Create { .. } = act { State::default() } else { state(kind, Some(Role::Owner), false) };
+fn rejection_message(kind: RoomKind, room: RoomId, command: RoomCommand) -> &'static str {
+    let state = if let RoomCommand::Create { .. } = command { State::default() } else { state(kind, Some(Role::Owner), false) };
     let after = state.head;
     let mut core = Core::new(room, state);
-    let order = RequestHeader { id: 0, room, cmid: Cmid::from_bytes([3; 16]), after, prev: None };
+    let header = RequestHeader { id: 0, room, cmid: Cmid::from_bytes([3; 16]), after, prev: None };
     let mut effects = Vec::new();
-    core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order, act }), 10, &mut effects);
-    if let Some(Effect::Learn { token, need: Need::People { users } }) = effects.first() {
-        let (token, fact) = (*token, Fact::People { users: users.clone(), known: !users.contains(&user(UNKNOWN_USER)) });
+    core.handle(Input::Request(RoomRequest { token: 1, user: user(REQUESTER), header, command }), 10, &mut effects);
+    if let Some(Effect::Fetch { token, need: Need::Accounts { users } }) = effects.first() {
+        let (token, fact) = (*token, Fact::Accounts { users: users.clone(), known: !users.contains(&user(UNKNOWN_USER)) });
         effects.clear();
-        core.handle(Input::Learned { token, fact }, 10, &mut effects);
+        core.handle(Input::Fetched { token, fact }, 10, &mut effects);
     }
     match effects.first() {
-        Some(Effect::Answer { outcome: Outcome::Refused(refused), .. }) => refused.why,
+        Some(Effect::Respond { outcome: Outcome::Refused(refused), .. }) => refused.reason,
         other => panic!("{other:?}"),
     }
 }
@@ -263,7 +267,7 @@ fn malformed_request_is_rejected_with_the_field_and_reason() {
     let post = |text: &str| (RoomKind::Group, RoomCommand::Post { text: text.into(), reply: None, origin: None });
     let react = |emoji: &str| (RoomKind::Group, RoomCommand::React { target: 3, emoji: emoji.into(), on: true });
     let set = |kind, settings| (kind, RoomCommand::Settings { settings });
-    for ((kind, act), why) in [
+    for ((kind, command), reason) in [
         (post(" \n"), "field `text`: must not be empty"),
         (post("a\0b"), "field `text`: must not contain a NUL character"),
         (post(&"x".repeat(20_000)), "field `text`: exceeds `text_bytes_max`"),
@@ -282,15 +286,18 @@ fn malformed_request_is_rejected_with_the_field_and_reason() {
         (create(RoomKind::Group, named(""), &[2, UNKNOWN_USER]), "field `members`: no such user"),
         ((RoomKind::Group, RoomCommand::Invite { user: user(UNKNOWN_USER) }), "field `user`: no such user"),
     ] {
-        assert_eq!(rejection_message(kind, ROOM, act), why);
+        assert_eq!(rejection_message(kind, ROOM, command), reason);
     }
     for kind in [RoomKind::Group, RoomKind::Workspace] {
-        let (_, act) = create(kind, named("a"), &[]);
-        assert_eq!(rejection_message(kind, RoomId::direct(user(2), user(3)), act), "field `room`: this id is reserved for a direct room");
+        let (_, command) = create(kind, named("a"), &[]);
+        assert_eq!(
+            rejection_message(kind, RoomId::direct(user(2), user(3)), command),
+            "field `room`: this id is reserved for a direct room"
+        );
     }
     let room = RoomId::direct(user(REQUESTER), user(UNKNOWN_USER));
-    let (_, act) = create(RoomKind::Direct, named(""), &[UNKNOWN_USER]);
-    assert_eq!(rejection_message(RoomKind::Direct, room, act), "field `members`: no such user");
+    let (_, command) = create(RoomKind::Direct, named(""), &[UNKNOWN_USER]);
+    assert_eq!(rejection_message(RoomKind::Direct, room, command), "field `members`: no such user");
 }
 
 #[test]
@@ -305,10 +312,11 @@ fn deleted_messages_cannot_be_edited_however_many_there_are() {
     let mut core = Core::new(ROOM, state);
     let mut effects = Vec::new();
     for target in 4..404 {
-        let order = RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: head, prev: None };
-        let act = RoomCommand::Edit { target, text: "back again".into() };
-        core.handle(Input::Ask(RoomRequest { token: target, user: user(REQUESTER), order, act }), 10, &mut effects);
+        let header = RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: head, prev: None };
+        let command = RoomCommand::Edit { target, text: "back again".into() };
+        core.handle(Input::Request(RoomRequest { token: target, user: user(REQUESTER), header, command }), 10, &mut effects);
     }
-    let is_refusal = |e: &Effect| matches!(e, Effect::Answer { outcome: Outcome::Refused(r), .. } if r.code == schema::ErrorCode::NotFound);
+    let is_refusal =
+        |e: &Effect| matches!(e, Effect::Respond { outcome: Outcome::Refused(r), .. } if r.code == schema::ErrorCode::NotFound);
     assert_eq!(effects.iter().filter(|e| is_refusal(e)).count(), 400);
 }

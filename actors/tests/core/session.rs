@@ -12,7 +12,7 @@ pub fn room(n: u8) -> RoomId {
     RoomId::from_bytes([n; 16])
 }
 pub fn connection(index: u32) -> ConnectionId {
-    ConnectionId { lot: 0, generation: 0, index }
+    ConnectionId { worker: 0, generation: 0, index }
 }
 pub fn attached(index: u32) -> Input {
     Input::Attached(Attachment { connection: connection(index), login: LoginId::default() })
@@ -32,7 +32,7 @@ fn input(line: &str) -> Input {
         "read" => Input::Read { connection: Some(connection_at(1)), id: 1, room: room_at(2), seq: number(3), ordinal: number(4) },
         "hadread" => {
             let delivered = words.get(4).map_or(0, |_| number(4));
-            Input::HadRead { room: room_at(1), mark: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
+            Input::ResentMarker { room: room_at(1), mark: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
         }
         "unread" => Input::Unread { connection: connection_at(1), id: 1, room: room_at(2), from: words.get(3).map(|_| number(3)) },
         "draft" => Input::Draft { connection: connection_at(1), id: 1, room: room_at(2), text: words.get(3).copied().unwrap_or("").into() },
@@ -66,14 +66,14 @@ fn print(effect: &Effect) -> String {
             };
             format!("-> c{}: {text}", connection.index)
         }
-        Effect::Receipt { room, mark } => format!("-> receipt {} {} delivered {}", short(room), mark.seq, mark.delivered),
-        Effect::SaveChosen(status) => format!("-> save {status:?}"),
-        Effect::SaveMarks(marks) => format!("-> save {} marks", marks.len()),
-        Effect::SaveLeft { room, left } => format!("-> save {} {:?} {:?}", short(room), left.text, left.unread_from),
+        Effect::Receipt { room, marker: mark } => format!("-> receipt {} {} delivered {}", short(room), mark.seq, mark.delivered),
+        Effect::SaveStatus(status) => format!("-> save {status:?}"),
+        Effect::SaveMarkers(marks) => format!("-> save {} marks", marks.len()),
+        Effect::SaveDraft { room, draft_state } => format!("-> save {} {:?} {:?}", short(room), draft_state.text, draft_state.unread_from),
         Effect::ForgetMentions { room, seqs } => format!("-> forget mentions {} {seqs:?}", short(room)),
-        Effect::Enter { room, connections: all } => format!("-> enter {}:{}", short(room), connections(all)),
-        Effect::Exit { room, connections: all } => format!("-> exit {}:{}", short(room), connections(all)),
-        Effect::Seen(status) => format!("-> seen {status:?}"),
+        Effect::SubscribeConnections { room, connections: all } => format!("-> enter {}:{}", short(room), connections(all)),
+        Effect::UnsubscribeConnections { room, connections: all } => format!("-> exit {}:{}", short(room), connections(all)),
+        Effect::PublishPresence(status) => format!("-> seen {status:?}"),
     }
 }
 

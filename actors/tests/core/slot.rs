@@ -66,11 +66,11 @@ fn print(effect: &Effect) -> String {
         Effect::ReadWatermark => "read the watermark".into(),
         Effect::Fence { epoch } => format!("fence {epoch}"),
         Effect::ReadTail { from } => format!("read from {from}"),
-        Effect::Again(step) => format!("again: {}", print(step)),
-        Effect::Append { append, again } => {
+        Effect::Retry(step) => format!("again: {}", print(step)),
+        Effect::Append { append, is_retry } => {
             assert_eq!(append.batch, batch(append.head), "the batch ID is derived from the epoch and head");
             let block = Block::decode(&append.block).unwrap();
-            format!("append{} after {}: {}", if *again { " again" } else { "" }, append.head, events(&block.events))
+            format!("append{} after {}: {}", if *is_retry { " again" } else { "" }, append.head, events(&block.events))
         }
         Effect::Serving { watermark, tail } => {
             let tail: Vec<String> =

@@ -125,10 +125,10 @@ proptest! {
         }
         let session_room = model.core.room(room(5)).expect("the user is in the room");
         let head = model.ordinals[model.ordinals.len() - 1];
-        prop_assert_eq!(model.ordinals[session_room.mark.seq as usize], session_room.mark.ordinal);
+        prop_assert_eq!(model.ordinals[session_room.marker.seq as usize], session_room.marker.ordinal);
         for device in &model.devices {
-            prop_assert_eq!((device.seq, device.unread_from), (session_room.mark.seq, session_room.unread_from));
-            prop_assert_eq!(head - device.ordinal, head - session_room.mark.ordinal);
+            prop_assert_eq!((device.seq, device.unread_from), (session_room.marker.seq, session_room.unread_from));
+            prop_assert_eq!(head - device.ordinal, head - session_room.marker.ordinal);
         }
     }
 }

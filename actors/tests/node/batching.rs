@@ -26,7 +26,7 @@ fn command(room: RoomId, id: u32) -> Submission {
     Submission {
         user: user(1),
         header: header(room, 1),
-        act: post("hi"),
+        command: post("hi"),
         destination: Destination::Connection { connection: connection_id(0), id },
     }
 }

@@ -30,19 +30,19 @@ struct FakeOwner {
 }
 
 impl PeerTransport for FakeOwner {
-    fn say(&self, _: NodeId, _: Bytes) -> bool {
+    fn send_message(&self, _: NodeId, _: Bytes) -> bool {
         self.sent.fetch_add(1, Ordering::Relaxed);
         true
     }
-    fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+    fn send_request(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         self.tail_requested.notify_one();
         let response = PeerResponse::Tail { events: Vec::new(), more: false, head: Some(self.broadcast_head) };
         Box::pin(std::future::ready(Some(to_msgpack(&response))))
     }
-    fn up(&self) -> Vec<NodeId> {
+    fn reachable_nodes(&self) -> Vec<NodeId> {
         vec![OWNER]
     }
-    fn knows_table(&self, _: u64) {}
+    fn set_table_version(&self, _: u64) {}
 }
 
 struct SubscriberNode {
@@ -170,7 +170,7 @@ async fn confirmation_from_a_former_owner_is_ignored() {
 #[tokio::test(start_paused = true)]
 async fn former_owner_redirects_a_tail_request_at_once() {
     let node = subscriber_node().await;
-    let request_tail = |version| serve_excerpt(&node.reader, (node.room, 0), actors::history::ALL_MESSAGES, version, Confirmation::Lately);
-    assert_eq!(request_tail(1).now_or_never(), Some(PeerResponse::Elsewhere), "the caller has an older table");
+    let request_tail = |version| serve_excerpt(&node.reader, (node.room, 0), actors::history::ALL_MESSAGES, version, Confirmation::Recent);
+    assert_eq!(request_tail(1).now_or_never(), Some(PeerResponse::NotOwner), "the caller has an older table");
     assert_eq!(request_tail(3).now_or_never(), None, "a newer table may assign the room to this node");
 }

@@ -69,7 +69,7 @@ async fn look_up_as_member(fixture: &TestNode, room: RoomId) -> String {
     let pins = fixture.node.pins(user(2), room, 0, 10).await.unwrap();
     assert_eq!(pins.events.len(), 1);
     let selected = fixture.node.reader().messages_at(room, &[TARGET]).await.unwrap();
-    format!("{:?} {selected:?} {}", (pins.events, pins.marks), pages(fixture, user(2), room).await)
+    format!("{:?} {selected:?} {}", (pins.events, pins.annotations), pages(fixture, user(2), room).await)
 }
 
 async fn resume_as_member(fixture: &TestNode, room: RoomId, connection: u32) -> String {

@@ -100,8 +100,8 @@ async fn deletions_that_are_projected_together_erase_any_number_of_edits() {
     let fixture = TestNode::new().await;
     let (room, _) = post_and_edit(&fixture).await;
     let (mut head, mut targets) = (4, vec![2]);
-    let mut execute = async |act| {
-        head = fixture.execute(user(1), header(room, head), act).await.unwrap().seq;
+    let mut execute = async |command| {
+        head = fixture.execute(user(1), header(room, head), command).await.unwrap().seq;
         head
     };
     for edits in [20, 0, 16] {

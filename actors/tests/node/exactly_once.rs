@@ -56,7 +56,7 @@ async fn request_is_rejected_until_its_predecessor_is_applied() {
 async fn append_with_unknown_outcome_commits_once_and_is_acknowledged() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;
-    for fault in [Fault::AnswerLost, Fault::Never] {
+    for fault in [Fault::ResponseLost, Fault::Dropped] {
         let mut faults = vec![fault];
         fixture.store.set_faults(move |op| if matches!(op, Op::Append(_)) { faults.pop().unwrap_or(Fault::None) } else { Fault::None });
         fixture.post(user(1), room, 1, "said once").await.unwrap();

@@ -25,17 +25,17 @@ struct PreviousOwner {
 }
 
 impl PeerTransport for PreviousOwner {
-    fn say(&self, _: NodeId, _: Bytes) -> bool {
+    fn send_message(&self, _: NodeId, _: Bytes) -> bool {
         true
     }
-    fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+    fn send_request(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         let response = PeerResponse::HandOver { block: 7, heads: vec![(ROOM, 42)], watermark: self.watermark };
         Box::pin(std::future::ready(Some(to_msgpack(&response))))
     }
-    fn up(&self) -> Vec<NodeId> {
+    fn reachable_nodes(&self) -> Vec<NodeId> {
         vec![PREVIOUS]
     }
-    fn knows_table(&self, _: u64) {}
+    fn set_table_version(&self, _: u64) {}
 }
 
 fn reader(store: SimStore) -> Reader {

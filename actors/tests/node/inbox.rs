@@ -21,9 +21,9 @@ use crate::node::counting_store::CountingStore;
 use crate::support::{TestNode, header, post, user};
 
 /// Returns the event's seq.
-async fn append(fixture: &TestNode, author: u8, room: RoomId, act: RoomCommand) -> u64 {
+async fn append(fixture: &TestNode, author: u8, room: RoomId, command: RoomCommand) -> u64 {
     let head = fixture.node.head(room).await.unwrap();
-    fixture.execute(user(author), header(room, head), act).await.unwrap().seq
+    fixture.execute(user(author), header(room, head), command).await.unwrap().seq
 }
 
 fn delete(target: u64) -> RoomCommand {
@@ -157,9 +157,9 @@ async fn filters_select_rooms() {
     }
     let (direct, workspace) = (RoomId::direct(user(1), user(2)), RoomId(Uuid::now_v7()));
     for (room, kind, name) in [(direct, RoomKind::Direct, ""), (workspace, RoomKind::Workspace, "Team")] {
-        let act =
+        let command =
             RoomCommand::Create { kind, settings: RoomSettings { name: name.into(), ..RoomSettings::default() }, members: vec![user(2)] };
-        fixture.execute(user(1), header(room, 0), act).await.unwrap();
+        fixture.execute(user(1), header(room, 0), command).await.unwrap();
     }
     append(&fixture, 1, groups[0], post("unread")).await;
     append(&fixture, 2, groups[1], post("own")).await;

@@ -30,16 +30,16 @@ async fn read(fixture: &TestNode, room: schema::RoomId) -> Result<u64, ErrorCode
 struct UnreachablePeers;
 
 impl PeerTransport for UnreachablePeers {
-    fn say(&self, _: NodeId, _: Bytes) -> bool {
+    fn send_message(&self, _: NodeId, _: Bytes) -> bool {
         false
     }
-    fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+    fn send_request(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         Box::pin(std::future::ready(None))
     }
-    fn up(&self) -> Vec<NodeId> {
+    fn reachable_nodes(&self) -> Vec<NodeId> {
         Vec::new()
     }
-    fn knows_table(&self, _: u64) {}
+    fn set_table_version(&self, _: u64) {}
 }
 
 /// Simulates another node taking over every slot.

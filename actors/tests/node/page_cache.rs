@@ -77,8 +77,8 @@ async fn shared_cache_serves_other_nodes_until_the_room_advances() {
         counting.may_read.add_permits(1000);
         if head > 2 * PAGE {
             let (reply, response) = tokio::sync::oneshot::channel();
-            let (order, act) = (header(room, head - 1), crate::support::post("news"));
-            node.submit([actors::Submission { user: user(1), header: order, act, destination: actors::Destination::Caller(reply) }]);
+            let (order, command) = (header(room, head - 1), crate::support::post("news"));
+            node.submit([actors::Submission { user: user(1), header: order, command, destination: actors::Destination::Caller(reply) }]);
             response.await.unwrap().unwrap();
         }
         let before = counting.reads(Table::Annotations);
@@ -109,12 +109,12 @@ async fn cancelled_reader_leaves_the_read_to_the_next() {
 async fn cached_page_is_never_stale_or_served_to_a_removed_member() {
     let (node, counting, room) = start_with_history().await;
     counting.may_read.add_permits(1000);
-    let act = async |act: RoomCommand, head: u64| {
+    let command = async |command: RoomCommand, head: u64| {
         let (reply, response) = tokio::sync::oneshot::channel();
         node.submit([actors::Submission {
             user: user(1),
             header: header(room, head),
-            act,
+            command,
             destination: actors::Destination::Caller(reply),
         }]);
         response.await.unwrap().unwrap().seq
@@ -123,11 +123,11 @@ async fn cached_page_is_never_stale_or_served_to_a_removed_member() {
     for n in 0..3 {
         assert_eq!(last_seq(&node, user(2), room).await, Ok(head));
         member_reads.push(counting.reads(Table::Members));
-        head = act(crate::support::post(&n.to_string()), head).await;
+        head = command(crate::support::post(&n.to_string()), head).await;
         assert_eq!(last_seq(&node, user(2), room).await, Ok(head));
     }
     assert_eq!(member_reads[1], member_reads[2], "membership stays cached until a removal");
-    act(RoomCommand::Kick { user: user(2) }, head).await;
+    command(RoomCommand::Kick { user: user(2) }, head).await;
     assert_eq!(last_seq(&node, user(2), room).await, Err(ErrorCode::NotFound));
     assert_eq!(last_seq(&node, user(3), room).await, Ok(head + 1));
 }
@@ -171,6 +171,6 @@ async fn page_cache_stays_within_its_limit() {
         }
     }
     assert!(requested_bytes > 2 * BYTES_MAX);
-    let cached_bytes = fixture.node.load().pages_kept_bytes;
+    let cached_bytes = fixture.node.load().page_cache_bytes;
     assert!(cached_bytes > 0 && cached_bytes <= BYTES_MAX as u64, "{cached_bytes}");
 }

@@ -27,9 +27,9 @@ fn ensure(holds: bool, violation: &str) -> Result<(), String> {
 }
 
 /// Submits a command, which must get the seq after `head`.
-async fn submit(node: &Node, head: u64, act: RoomCommand) -> Result<(), String> {
+async fn submit(node: &Node, head: u64, command: RoomCommand) -> Result<(), String> {
     let (reply, response) = oneshot::channel();
-    node.submit([Submission { user: user(1), header: header(room(), head), act, destination: Destination::Caller(reply) }]);
+    node.submit([Submission { user: user(1), header: header(room(), head), command, destination: Destination::Caller(reply) }]);
     match timeout(Duration::from_secs(60), response).await {
         Ok(Ok(Ok(committed))) => ensure(committed.seq == head + 1, "a seq was reused"),
         other => Err(format!("not acknowledged: {other:?}")),

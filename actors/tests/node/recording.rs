@@ -21,7 +21,7 @@ pub async fn start(store: &SimStore) -> TestNode {
     let installation = store.fetch::<Installation>(Installation::key_of()).await.unwrap().unwrap().0.id;
     store.with(SimCore::restart);
     let never = Duration::from_secs(86_400);
-    TestNode::with_config(Config { slots: 1, installation, project_every: (never, never), ..Config::default() }, store.clone()).await
+    TestNode::with_config(Config { slots: 1, installation, projection_interval: (never, never), ..Config::default() }, store.clone()).await
 }
 
 pub async fn header_at_head(node: &TestNode, room: RoomId) -> RequestHeader {

@@ -17,7 +17,7 @@ use crate::support::{TestNode, user};
 /// Events stay in the tail until they are flushed.
 fn config(installation: InstallationId) -> Config {
     let never = std::time::Duration::from_secs(86_400);
-    Config { slots: 1, installation, project_every: (never, never), ..Config::default() }
+    Config { slots: 1, installation, projection_interval: (never, never), ..Config::default() }
 }
 
 /// Returns a node with one room at seq 4, and its store as it was at seq 2.
@@ -37,7 +37,7 @@ fn texts(events: &[Event]) -> Vec<&str> {
     events[1..].iter().map(|event| if let EventBody::Message(message) = &event.body { message.text.as_str() } else { "" }).collect()
 }
 
-async fn start_again(store: &SimStore) -> Result<Node, String> {
+async fn restart(store: &SimStore) -> Result<Node, String> {
     store.with(|core| core.restart());
     let started = Node::start(config(InstallationId::default()), Arc::new(store.clone()), Arc::new(store.clone()), Vec::new()).await;
     started.map_err(|error| error.to_string())
@@ -66,7 +66,7 @@ async fn a_journal_that_went_backwards_is_not_served_until_it_is_resumed() {
     assert!(reason.contains("ends at block 2, but 4 were acknowledged") && reason.contains("hubbub store resume"), "{reason}");
     assert!(node.store.get(halt_key(InstallationId::default())).await.unwrap().is_some());
     // The next owner never saw the lost blocks.
-    assert!(start_again(&node.store).await.is_err_and(|error| error.contains(&reason)));
+    assert!(restart(&node.store).await.is_err_and(|error| error.contains(&reason)));
 
     let (next, _) = resume_and_start(&node.store).await;
     assert_eq!(next.post(user(1), room, 2, "new").await.unwrap().seq, 3);
@@ -80,7 +80,7 @@ async fn resuming_closes_the_gap_below_a_tail_that_was_projected_into_older_data
     node.post(user(1), room, 4, "in the tail").await.unwrap();
     node.store.with(|core| *core = snapshot);
     node.node.flush().await.unwrap();
-    assert!(start_again(&node.store).await.is_err_and(|error| error.contains("has gone backwards")));
+    assert!(restart(&node.store).await.is_err_and(|error| error.contains("has gone backwards")));
 
     let (next, lost) = resume_and_start(&node.store).await;
     assert_eq!(lost, [LostEvents { room, first: 3, last: 4 }]);

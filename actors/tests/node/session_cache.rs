@@ -55,7 +55,8 @@ async fn member_who_returns_has_the_stored_marker() {
 #[tokio::test]
 async fn mention_while_offline_survives_a_reconnect_before_it_is_projected() {
     const NEVER: Duration = Duration::from_secs(3_600);
-    let fixture = TestNode::with_config(Config { slots: 4, project_every: (NEVER, NEVER), ..Config::default() }, SimStore::default()).await;
+    let fixture =
+        TestNode::with_config(Config { slots: 4, projection_interval: (NEVER, NEVER), ..Config::default() }, SimStore::default()).await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
     fixture.node.flush().await.unwrap();
     fixture.connect(user(2), 1, Vec::new()).await.unwrap();

@@ -77,7 +77,7 @@ impl Scenario {
             commit(&node, owner, room, post("kept")).await;
         }
         node.node.flush().await.unwrap();
-        let began = recording.now();
+        let started = recording.now();
 
         let keyed_request = RequestHeader { cmid: Cmid(Uuid::new_v8([7; 16])), ..header_at_head(&node, group).await };
         node.execute(owner, keyed_request, post("keyed")).await.unwrap();
@@ -109,9 +109,9 @@ impl Scenario {
             events.insert(room, events_of(&node, room).await);
         }
         let parts = parking_lot::Mutex::new(BTreeSet::new());
-        recording.replay(|time, key| time >= began && parts.lock().insert(key.map(|key| key.table)));
+        recording.replay(|time, key| time >= started && parts.lock().insert(key.map(|key| key.table)));
         let heads_before = BTreeMap::from([(group, 4), (expiring, 4), (workspace, 1)]);
-        Self { recording, began, parts: parts.into_inner(), group, keyed_request, heads_before, events }
+        Self { recording, began: started, parts: parts.into_inner(), group, keyed_request, heads_before, events }
     }
 
     /// The `new` parts are from the end of the snapshot, and the others from its beginning.
@@ -265,12 +265,12 @@ async fn an_older_table_loses_the_text_that_was_redacted_without_an_event() {
     commit(&node, user(1), room, RoomCommand::Delete { target, reason: Some("secret".into()) }).await;
     commit(&node, user(1), room, rename("secret")).await;
     node.node.flush().await.unwrap();
-    let began = recording.now();
+    let started = recording.now();
     let events = events_of(&node, room).await;
     let redacted = events.iter().filter_map(|event| Some((event, event.redacted(Removal::RoomDeletion)?)));
     node.node.reader().redact(redacted.collect()).await.unwrap();
 
-    let store = recording.replay(|time, key| time < began || key.map(|key| key.table) == HISTORY);
+    let store = recording.replay(|time, key| time < started || key.map(|key| key.table) == HISTORY);
     assert_eq!(tables_with_text(&store, "secret"), [Table::Annotations, Table::RoomSettings]);
     resume(&store).await.unwrap();
     assert_eq!(tables_with_text(&store, "secret"), []);

@@ -146,17 +146,17 @@ async fn quick_rejoin_finds_the_updated_view_without_a_store_read() {
 struct RecordingTransport(Mutex<Vec<(NodeId, PeerMessage)>>);
 
 impl PeerTransport for RecordingTransport {
-    fn say(&self, to: NodeId, message: Bytes) -> bool {
+    fn send_message(&self, to: NodeId, message: Bytes) -> bool {
         self.0.lock().push((to, from_msgpack(&message).unwrap()));
         true
     }
-    fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+    fn send_request(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         Box::pin(async { None })
     }
-    fn up(&self) -> Vec<NodeId> {
+    fn reachable_nodes(&self) -> Vec<NodeId> {
         Vec::new()
     }
-    fn knows_table(&self, _: u64) {}
+    fn set_table_version(&self, _: u64) {}
 }
 
 #[tokio::test]
@@ -171,8 +171,11 @@ async fn former_owner_without_local_subscribers_does_not_subscribe() {
     let (peers, transport) = (Arc::<Peers>::default(), Arc::<RecordingTransport>::default());
     peers.set_transport(transport.clone());
     let subscribers = Subscribers::new(Vec::new(), peers);
-    subscribers.add_remote_subscriber(&reader, room, NodeId(2), SubscribeRequest { ask: 1, ..SubscribeRequest::default() }).await.unwrap();
-    assert!(matches!(transport.0.lock()[..], [(NodeId(2), PeerMessage::Following { .. })]));
+    subscribers
+        .add_remote_subscriber(&reader, room, NodeId(2), SubscribeRequest { request_id: 1, ..SubscribeRequest::default() })
+        .await
+        .unwrap();
+    assert!(matches!(transport.0.lock()[..], [(NodeId(2), PeerMessage::Subscribed { .. })]));
     let remote = Placement::new(NodeId(2), 2);
     assert!(ring.update(Table { version: table.version + 1, slots: vec![remote; 4] }));
     subscribers.resubscribe(&reader, &|_| true);
@@ -195,7 +198,7 @@ async fn gap_is_not_broadcast_and_disconnects_the_subscribers() {
     let mut commands = Vec::new();
     queue.take(&mut commands);
     assert!(
-        matches!(commands[..], [WorkerCommand::Join { .. }, WorkerCommand::Lose { room: target, .. }] if target == room),
+        matches!(commands[..], [WorkerCommand::Join { .. }, WorkerCommand::CloseSubscribers { room: target, .. }] if target == room),
         "{commands:?}"
     );
     assert!(subscribers.view(room).is_none(), "the next join reloads the view");

@@ -21,7 +21,7 @@ fn fail_session_writes(store: &SimStore) {
         Op::PutMax { key, .. } => SESSION_TABLES.contains(&key.table),
         _ => false,
     };
-    store.set_faults(move |op| if is_session_write(op) { Fault::Never } else { Fault::None });
+    store.set_faults(move |op| if is_session_write(op) { Fault::Dropped } else { Fault::None });
 }
 
 async fn wait_for_ok(fixture: &TestNode, id: u32) {

@@ -58,8 +58,8 @@ async fn a_failing_slot_is_reported_and_does_not_stop_another() {
         healthy = fixture.create_group(user(1), &[]).await;
     }
     fixture.store.set_faults(move |op| match op {
-        Op::PutMany(writes) if writes.iter().any(|write| write.key.partition.starts_with(broken.as_bytes())) => Fault::AnswerLost,
-        Op::Trim { .. } => Fault::AnswerLost,
+        Op::PutMany(writes) if writes.iter().any(|write| write.key.partition.starts_with(broken.as_bytes())) => Fault::ResponseLost,
+        Op::Trim { .. } => Fault::ResponseLost,
         _ => Fault::None,
     });
     for minute in 1..=2 {

@@ -74,7 +74,7 @@ async fn viewers_take_part_only_as_far_as_the_policy_allows_and_it_survives_a_re
     fixture.store.with(|core| core.restart());
     let fixture = TestNode::on_store(fixture.store.clone()).await;
     let own = fixture.post(user(9), room, 0, "by a viewer").await.unwrap().seq;
-    let run = async |act| fixture.execute(user(9), header(room, 0), act).await.map(drop);
+    let run = async |command| fixture.execute(user(9), header(room, 0), command).await.map(drop);
     let react = |on| RoomCommand::React { target: others, emoji: "👍".into(), on };
     assert_eq!(run(RoomCommand::Edit { target: own, text: "edited".into() }).await, Ok(()));
     assert_eq!(run(react(true)).await, Ok(()));

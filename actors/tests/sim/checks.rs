@@ -60,7 +60,7 @@ impl Simulation {
         let net = self.net.lock();
         let mut problems = Vec::new();
         for client in &self.clients {
-            problems.extend(client.outbox.first().map(|request| format!("{} waits for {:?}", client.user, request.order)));
+            problems.extend(client.outbox.first().map(|request| format!("{} waits for {:?}", client.user, request.header)));
         }
         for sub in &self.subscribers {
             let head = net.oracle.head(sub.room);

@@ -48,7 +48,7 @@ impl Client {
         let uncreated = rooms().into_iter().find(|room| !heads.contains_key(room));
         let busy = self.outbox.len() >= OUTBOX_MAX;
         match uncreated {
-            Some(room) if self.index == 0 && !self.outbox.iter().any(|r| r.order.room == room) => {
+            Some(room) if self.index == 0 && !self.outbox.iter().any(|r| r.header.room == room) => {
                 self.enqueue(room, 0, false, create(room))
             }
             _ if busy => {}
@@ -58,26 +58,26 @@ impl Client {
                 let busy = rooms()[2];
                 let busy = (known.contains(&busy) && rng.chance(600)).then_some(busy);
                 let Some(room) = busy.or_else(|| rng.pick(&known)) else { return };
-                let act = self.random_command(heads[&room], long_texts, rng);
+                let command = self.random_command(heads[&room], long_texts, rng);
                 let keyed = rng.chance(100);
-                self.enqueue(room, heads[&room], keyed, act);
+                self.enqueue(room, heads[&room], keyed, command);
             }
         }
     }
 
-    fn enqueue(&mut self, room: RoomId, head: u64, keyed: bool, act: RoomCommand) {
+    fn enqueue(&mut self, room: RoomId, head: u64, keyed: bool, command: RoomCommand) {
         self.request_count += 1;
         let mut bytes = [0; 16];
         bytes[0] = self.index as u8 + 1;
         bytes[8..].copy_from_slice(&self.request_count.to_be_bytes());
         bytes[6] = if keyed { 0x80 } else { 0x70 };
         bytes[8] = 0x80;
-        let previous = self.outbox.iter().rev().find(|request| request.order.room == room && !keyed && !is_keyed(request));
+        let previous = self.outbox.iter().rev().find(|request| request.header.room == room && !keyed && !is_keyed(request));
         // A request with an unknown outcome may lie below a head that the client learned later.
-        let after = previous.map_or(head, |request| request.order.after.min(head));
-        let prev = previous.map(|request| request.order.cmid);
-        let order = RequestHeader { id: 0, room, cmid: Cmid::from_bytes(bytes), after: if keyed { 0 } else { after }, prev };
-        self.outbox.push(Request { requester: Requester::Client(self.index), user: self.user, order, act });
+        let after = previous.map_or(head, |request| request.header.after.min(head));
+        let prev = previous.map(|request| request.header.cmid);
+        let header = RequestHeader { id: 0, room, cmid: Cmid::from_bytes(bytes), after: if keyed { 0 } else { after }, prev };
+        self.outbox.push(Request { requester: Requester::Client(self.index), user: self.user, header, command });
     }
 
     fn random_command(&self, head: u64, long_texts: bool, rng: &mut Rng) -> RoomCommand {
@@ -107,12 +107,12 @@ impl Client {
         if matches!(outcome, Outcome::Refused(refused) if refused.code.is_temporary()) {
             return;
         }
-        let Some(index) = self.outbox.iter().position(|request| request.order.cmid == cmid) else { return };
+        let Some(index) = self.outbox.iter().position(|request| request.header.cmid == cmid) else { return };
         let settled = self.outbox.remove(index);
         // A rejected request never enters the room, so its successor inherits its `prev`.
         if let Outcome::Refused(_) = outcome {
-            for request in self.outbox.iter_mut().filter(|request| request.order.prev == Some(cmid)) {
-                request.order.prev = settled.order.prev;
+            for request in self.outbox.iter_mut().filter(|request| request.header.prev == Some(cmid)) {
+                request.header.prev = settled.header.prev;
             }
         }
     }
@@ -120,7 +120,7 @@ impl Client {
 
 /// Whether this is a REST request, which has no head and no order among requests.
 fn is_keyed(request: &Request) -> bool {
-    request.order.cmid.0.get_version_num() == 8
+    request.header.cmid.0.get_version_num() == 8
 }
 
 fn create(room: RoomId) -> RoomCommand {

@@ -21,8 +21,8 @@ pub enum Requester {
 pub struct Request {
     pub requester: Requester,
     pub user: UserId,
-    pub order: RequestHeader,
-    pub act: RoomCommand,
+    pub header: RequestHeader,
+    pub command: RoomCommand,
 }
 
 #[derive(Debug)]
@@ -35,8 +35,8 @@ pub struct Response {
 
 impl Response {
     pub fn refusal(request: &Request, code: ErrorCode) -> Self {
-        let Request { requester, order, .. } = request;
-        Self { requester: *requester, room: order.room, cmid: order.cmid, outcome: Outcome::Refused(code.into()) }
+        let Request { requester, header, .. } = request;
+        Self { requester: *requester, room: header.room, cmid: header.cmid, outcome: Outcome::Refused(code.into()) }
     }
 }
 

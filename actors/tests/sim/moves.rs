@@ -13,7 +13,7 @@ use crate::sim::tasks::TaskResult;
 
 impl Slot {
     pub fn enqueue_request(&mut self, request: Request) {
-        let id = request.order.room;
+        let id = request.header.room;
         match self.rooms.get_mut(&id) {
             Some(room) => room.enqueue_request(request),
             None => {
@@ -42,7 +42,7 @@ impl Slot {
             // The room first handles the applied events that precede the move in its inbox.
             room.drain_applied(out).into_iter().for_each(|events| self.subscribers.broadcast(id, &events));
             if let (Some(owner), Some(state)) = (self.env.reader.owner(id), room.snapshot()) {
-                self.subscribers.send_to_node(owner, &PeerMessage::Awake { room: id, state });
+                self.subscribers.send_to_node(owner, &PeerMessage::RoomHandover { room: id, state });
             }
             room.unanswered().for_each(|request| out.reroute(&request));
         }

@@ -25,7 +25,7 @@ impl ProjectorDriver {
         let projector = Arc::new(Projector {
             reader,
             journal,
-            bell: Arc::new(Notify::new()),
+            projector_wakeup: Arc::new(Notify::new()),
             config: actors::Config { slots, ..actors::Config::default() },
             projected,
         });

@@ -84,13 +84,13 @@ impl Room {
         effects
             .into_iter()
             .filter_map(|effect| match effect {
-                Effect::Show(events) => Some(events),
-                Effect::Answer { token, outcome } => {
+                Effect::Broadcast(events) => Some(events),
+                Effect::Respond { token, outcome } => {
                     let request = self.pending.remove(&token)?;
                     out.responses.push(Response { outcome, ..Response::refusal(&request, ErrorCode::Unavailable) });
                     None
                 }
-                Effect::Learn { .. } | Effect::Submit(_) => None,
+                Effect::Fetch { .. } | Effect::Submit(_) => None,
             })
             .collect()
     }
@@ -123,23 +123,23 @@ impl Room {
     fn input_for(&mut self, mail: RoomMail, waiting: &VecDeque<Arc<Event>>, out: &mut StepOutput) -> Option<Input> {
         Some(match mail {
             RoomMail::Request(request) => {
-                let admitted = waiting.iter().find(|event| event.room == self.id && event.cmid == request.order.cmid);
+                let admitted = waiting.iter().find(|event| event.room == self.id && event.cmid == request.header.cmid);
                 if let Some(Event { seq, ordinal, at, .. }) = admitted.map(|event| &**event)
                     && self.env.has(Bug::AckAdmitted)
                 {
-                    let outcome = Outcome::Landed { seq: *seq, ordinal: *ordinal, at: *at };
+                    let outcome = Outcome::Committed { seq: *seq, ordinal: *ordinal, at: *at };
                     out.responses.push(Response { outcome, ..Response::refusal(&request, ErrorCode::Unavailable) });
                     return None;
                 }
                 self.last_token += 1;
-                let (token, user, act, mut order) = (self.last_token, request.user, request.act.clone(), request.order);
-                (order.cmid, order.prev) = (self.mask_cmid(order.cmid), order.prev.map(|prev| self.mask_cmid(prev)));
+                let (token, user, command, mut header) = (self.last_token, request.user, request.command.clone(), request.header);
+                (header.cmid, header.prev) = (self.mask_cmid(header.cmid), header.prev.map(|prev| self.mask_cmid(prev)));
                 self.pending.insert(token, request);
-                Input::Ask(RoomRequest { token, user, order, act })
+                Input::Request(RoomRequest { token, user, header, command })
             }
             RoomMail::Applied(events) => Input::Applied(events),
-            RoomMail::Learned { token, fact: Ok(fact) } => Input::Learned { token, fact },
-            RoomMail::Learned { token, fact: Err(code) } => Input::NotLearned { token, code },
+            RoomMail::Learned { token, fact: Ok(fact) } => Input::Fetched { token, fact },
+            RoomMail::Learned { token, fact: Err(code) } => Input::FetchFailed { token, code },
         })
     }
 
@@ -149,7 +149,7 @@ impl Room {
         Box::pin(async move {
             let fact = match need {
                 // Every simulated user has an account.
-                Need::People { users } => Ok(Fact::People { users, known: true }),
+                Need::Accounts { users } => Ok(Fact::Accounts { users, known: true }),
                 Need::Search { upto, .. } if recent_only => Ok(Fact::Searched { upto, found: None, prev_found: true }),
                 need => facts::fetch_fact(&reader, room, need).await.map_err(actors::error::code_of),
             };
@@ -168,17 +168,17 @@ impl Slot {
         room.core.as_mut().expect("it is ready").handle(input, now_ms, &mut effects);
         for effect in effects {
             match effect {
-                Effect::Learn { token, need } => out.tasks.push(room.fetch_fact(token, need)),
+                Effect::Fetch { token, need } => out.tasks.push(room.fetch_fact(token, need)),
                 Effect::Submit(event) => {
                     let event = Arc::new(Event { cmid: room.mask_cmid(event.cmid), ..(*event).clone() });
                     self.inbox.push_back(SlotMail::Submit { activation: room.activation, incarnation: room.incarnation, event });
                 }
-                Effect::Answer { token, outcome } => {
+                Effect::Respond { token, outcome } => {
                     if let Some(request) = room.pending.remove(&token) {
                         out.responses.push(Response { outcome, ..Response::refusal(&request, ErrorCode::Unavailable) });
                     }
                 }
-                Effect::Show(events) => self.subscribers.broadcast(id, &events),
+                Effect::Broadcast(events) => self.subscribers.broadcast(id, &events),
             }
         }
     }

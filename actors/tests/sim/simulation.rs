@@ -185,7 +185,7 @@ impl Simulation {
 
     pub fn perform(&mut self, node: usize, out: StepOutput) {
         for response in out.responses {
-            if let actors::room::Outcome::Landed { seq, .. } = response.outcome {
+            if let actors::room::Outcome::Committed { seq, .. } = response.outcome {
                 self.net.lock().oracle.on_acked(response.room, response.cmid, seq);
             }
             self.push(ClientMessage::Response(response));
@@ -252,7 +252,7 @@ impl Simulation {
                     self.push(ClientMessage::Request { node, request: request.clone() });
                 }
                 let mut out = StepOutput::default();
-                let slot = self.nodes[node].reader.slot(request.order.room);
+                let slot = self.nodes[node].reader.slot(request.header.room);
                 self.nodes[node].slot(slot).handle_request(request, &mut out);
                 self.perform(node, out);
             }
@@ -293,11 +293,11 @@ impl Simulation {
         let index = self.rng.below(self.clients[client].outbox.len());
         let mut request = self.clients[client].outbox[index].clone();
         if self.bug == Some(Bug::ResendNewAfter) {
-            request.order.after = self.net.lock().oracle.acked_heads.get(&request.order.room).copied().unwrap_or(0);
-            request.order.prev = None;
+            request.header.after = self.net.lock().oracle.acked_heads.get(&request.header.room).copied().unwrap_or(0);
+            request.header.prev = None;
         }
         // Most requests go to the owner, and some to a random node.
-        let owner = self.owners[self.slot_of(request.order.room)];
+        let owner = self.owners[self.slot_of(request.header.room)];
         let node = if self.healing || self.rng.chance(800) { owner } else { self.rng.below(NODES) };
         self.push(ClientMessage::Request { node, request });
     }

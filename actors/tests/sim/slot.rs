@@ -212,9 +212,9 @@ impl Slot {
     fn perform(&mut self, effect: Effect, out: &mut StepOutput) {
         match effect {
             Effect::ReadWatermark | Effect::Fence { .. } | Effect::ReadTail { .. } => out.tasks.push(self.takeover_step(effect)),
-            Effect::Again(step) => out.tasks.push(self.takeover_step(*step)),
-            Effect::Append { append, again } => {
-                if !again && has_gap(&append) {
+            Effect::Retry(step) => out.tasks.push(self.takeover_step(*step)),
+            Effect::Append { append, is_retry } => {
+                if !is_retry && has_gap(&append) {
                     self.core.start_gap();
                 }
                 self.in_flight_events = Block::decode(&append.block).expect("a block").events.len();
@@ -301,10 +301,10 @@ impl Slot {
         if !self.is_granted() {
             return out.responses.push(Response::refusal(&request, ErrorCode::Unavailable));
         }
-        match self.rooms.get_mut(&request.order.room) {
+        match self.rooms.get_mut(&request.header.room) {
             Some(room) => room.enqueue_request(request),
             None => {
-                self.awaiting_activation.entry(request.order.room).or_default().push(request);
+                self.awaiting_activation.entry(request.header.room).or_default().push(request);
                 self.activate_waiting_rooms(out);
             }
         }
@@ -416,7 +416,7 @@ impl Slot {
         self.drop_rooms(if stop == Stop::ReadOnly { ErrorCode::ReadOnly } else { ErrorCode::Unavailable }, out);
         match stop {
             Stop::Moved => self.inbox.push_back(SlotMail::Restart { activation: self.activation }),
-            Stop::ReadOnly | Stop::Broken(_) => self.restart_due = Some(self.activation),
+            Stop::ReadOnly | Stop::Internal(_) => self.restart_due = Some(self.activation),
             Stop::Superseded { .. } if self.env.ring.is_some() => {
                 self.env.reader.slot_tail(self.id).close();
                 self.restart_due = Some(self.activation);

@@ -24,10 +24,10 @@ use crate::sim::rng::Rng;
 /// Chooses the fault for a faulty call. `read_only` out of sixteen writes find a full disk.
 pub fn draw_fault(rng: &mut Rng, write: bool, read_only: usize) -> Fault {
     match rng.below(16) {
-        _ if !write => Fault::Never,
-        0..5 => Fault::AnswerLost,
-        5..9 => Fault::Never,
-        n if n < 16 - read_only => Fault::Late,
+        _ if !write => Fault::Dropped,
+        0..5 => Fault::ResponseLost,
+        5..9 => Fault::Dropped,
+        n if n < 16 - read_only => Fault::Delayed,
         _ => Fault::ReadOnly,
     }
 }
@@ -125,7 +125,7 @@ impl StoreNet {
 
     fn write(&mut self, op: Op, fault: Fault, node: usize) -> Result<Done, Error> {
         let done = match fault {
-            Fault::None | Fault::AnswerLost => self.execute(op, node),
+            Fault::None | Fault::ResponseLost => self.execute(op, node),
             _ => match self.core.apply(op, fault) {
                 Outcome::Answered(response) => return response,
                 Outcome::Waiting(_) => unreachable!("a slow call is modelled as one that is not picked"),

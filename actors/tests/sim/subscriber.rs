@@ -38,7 +38,7 @@ impl Subscriber {
         Self { index, room, last: 0, attempts: 0, attachment: None }
     }
     pub fn connection(&self) -> ConnectionId {
-        ConnectionId { lot: 0, generation: self.attempts, index: self.index as u32 }
+        ConnectionId { worker: 0, generation: self.attempts, index: self.index as u32 }
     }
 
     /// Like an initial sync: subscribes first, then reads the missed events up to the returned head.

@@ -33,7 +33,7 @@ impl TestCluster {
     }
     /// Like `new`, but events stay in the tails until they are flushed.
     pub async fn without_projection(count: u64) -> Self {
-        Self::with_config(count, Config { project_every: (NEVER, NEVER), ..Config::default() }).await
+        Self::with_config(count, Config { projection_interval: (NEVER, NEVER), ..Config::default() }).await
     }
     /// Like `new`, but a user goes offline as soon as the last connection closes.
     pub async fn without_offline_delay(count: u64) -> Self {
@@ -54,7 +54,7 @@ impl TestCluster {
         }
         for (node, other) in nodes.iter().flat_map(|node| nodes.iter().map(move |other| (node, other.id))) {
             if let Some(mut status) = node.mesh.status(other) {
-                status.wait_for(|status| *status != Status::Away).await.unwrap();
+                status.wait_for(|status| *status != Status::Unreachable).await.unwrap();
             }
         }
         Self { net, store, nodes, table: Mutex::new(table), slots: config.slots, config }
@@ -103,10 +103,10 @@ impl TestCluster {
 
     /// Hands the matching slots over to node `to`, and applies the new table on all nodes.
     pub fn move_slots(&self, to: u64, filter: impl Fn(SlotId, NodeId) -> bool) {
-        self.move_slots_without_telling(to, filter, 0);
+        self.move_slots_without_notifying(to, filter, 0);
     }
     /// Like `move_slots`, but node `uninformed` keeps its old table.
-    pub fn move_slots_without_telling(&self, to: u64, filter: impl Fn(SlotId, NodeId) -> bool, uninformed: u64) {
+    pub fn move_slots_without_notifying(&self, to: u64, filter: impl Fn(SlotId, NodeId) -> bool, uninformed: u64) {
         let mut table = self.table.lock();
         table.version += 1;
         let grant = table.version;
@@ -146,8 +146,8 @@ impl TestCluster {
     /// Creates a group room on node `owned_by` through `entry_node`.
     pub async fn create_group(&self, entry_node: u64, owned_by: u64, owner: UserId, members: &[UserId]) -> RoomId {
         let room = self.room_owned_by(owned_by);
-        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.to_vec() };
-        assert_eq!(self.node(entry_node).execute(owner, header(room, 0), act).await.unwrap().seq, 1);
+        let command = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.to_vec() };
+        assert_eq!(self.node(entry_node).execute(owner, header(room, 0), command).await.unwrap().seq, 1);
         room
     }
 }

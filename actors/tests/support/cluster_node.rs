@@ -61,7 +61,7 @@ struct Traffic {
 }
 
 impl PeerTransport for RecordingTransport {
-    fn say(&self, to: NodeId, message: Bytes) -> bool {
+    fn send_message(&self, to: NodeId, message: Bytes) -> bool {
         if self.traffic.swallowed.get().is_some_and(|is_swallowed| from_msgpack(&message).is_ok_and(|message| is_swallowed(&message))) {
             return true;
         }
@@ -77,7 +77,7 @@ impl PeerTransport for RecordingTransport {
         }
         self.mesh.send(to, message).is_ok()
     }
-    fn ask(&self, to: NodeId, request: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+    fn send_request(&self, to: NodeId, request: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         match from_msgpack(&request) {
             Ok(request) => self.traffic.requests.send_modify(|requests| requests.push((to, request))),
             Err(_) => {
@@ -95,7 +95,7 @@ impl PeerTransport for RecordingTransport {
             return Box::pin(async { Some(to_msgpack(&ExtraResponse::ConfirmChanges {})) });
         }
         let is_join = matches!(from_msgpack(&request), Ok(ExtraRequest::Join { .. }));
-        let response = PeerTransport::ask(&*self.mesh, to, request, timeout);
+        let response = PeerTransport::send_request(&*self.mesh, to, request, timeout);
         let Some(delay) = self.traffic.join_response_delay.lock().filter(|_| is_join) else { return response };
         Box::pin(async move {
             let response = response.await;
@@ -103,10 +103,10 @@ impl PeerTransport for RecordingTransport {
             response
         })
     }
-    fn up(&self) -> Vec<NodeId> {
+    fn reachable_nodes(&self) -> Vec<NodeId> {
         self.mesh.connected_nodes()
     }
-    fn knows_table(&self, version: u64) {
+    fn set_table_version(&self, version: u64) {
         self.mesh.set_table_version(version);
     }
 }

@@ -57,16 +57,16 @@ impl LimitedCpu {
 }
 
 impl LinkHandler for LimitedCpu {
-    fn arrived(&self, from: SenderInfo) {
-        self.run(0, move |peers| peers.arrived(from));
+    fn on_connected(&self, from: SenderInfo) {
+        self.run(0, move |peers| peers.on_connected(from));
     }
-    fn said(&self, message: ReceivedMessage) {
-        self.run(message.body.len(), move |peers| peers.said(message));
+    fn on_message(&self, message: ReceivedMessage) {
+        self.run(message.body.len(), move |peers| peers.on_message(message));
     }
-    fn asked(&self, request: ReceivedRequest) {
-        self.run(request.body.len(), move |peers| peers.asked(request));
+    fn on_request(&self, request: ReceivedRequest) {
+        self.run(request.body.len(), move |peers| peers.on_request(request));
     }
-    fn gone(&self, from: SenderInfo) {
-        self.run(0, move |peers| peers.gone(from));
+    fn on_disconnected(&self, from: SenderInfo) {
+        self.run(0, move |peers| peers.on_disconnected(from));
     }
 }

@@ -20,7 +20,7 @@ pub fn user(n: u8) -> UserId {
     UserId::from_bytes([n; 16])
 }
 pub fn connection_id(index: u32) -> ConnectionId {
-    ConnectionId { lot: 0, generation: 0, index }
+    ConnectionId { worker: 0, generation: 0, index }
 }
 pub fn header(room: RoomId, after: u64) -> RequestHeader {
     RequestHeader { id: 1, room, cmid: Cmid(Uuid::now_v7()), after, prev: None }

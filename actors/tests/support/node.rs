@@ -37,7 +37,7 @@ struct FakeWorker {
     ignores_counts: AtomicBool,
     /// By connection index and room.
     subscriptions: Mutex<BTreeMap<(u32, RoomId), UserId>>,
-    overlooks_removals: AtomicBool,
+    ignores_removals: AtomicBool,
 }
 
 impl FakeWorker {
@@ -45,14 +45,14 @@ impl FakeWorker {
         // Locked first, so that concurrent wake-ups record their batches in order.
         let (mut batches, mut batch) = (self.batches.lock(), Vec::new());
         let queue = self.queue.get().expect("the queue is set before the first command");
-        let inquiries = queue.take_inquiries();
+        let queries = queue.take_rooms_queries();
         queue.take(&mut batch);
         let mut subscriptions = self.subscriptions.lock();
         for command in &batch {
             match command {
                 WorkerCommand::Join { connection, user, room } => _ = subscriptions.insert((connection.index, *room), *user),
-                WorkerCommand::Part { connection, room } => _ = subscriptions.remove(&(connection.index, *room)),
-                WorkerCommand::Batch { room, removed: Some(removed), .. } if !self.overlooks_removals.load(Ordering::Relaxed) => {
+                WorkerCommand::Leave { connection, room } => _ = subscriptions.remove(&(connection.index, *room)),
+                WorkerCommand::Batch { room, removed: Some(removed), .. } if !self.ignores_removals.load(Ordering::Relaxed) => {
                     subscriptions.retain(|(_, other), user| (other, user as &UserId) != (room, removed))
                 }
                 _ => {}
@@ -63,10 +63,10 @@ impl FakeWorker {
                 event.mark_ignored();
             }
         }
-        for inquiry in inquiries {
-            let index = inquiry.connection.index;
+        for query in queries {
+            let index = query.connection.index;
             let rooms = subscriptions.range((index, RoomId::default())..(index + 1, RoomId::default())).map(|((_, room), _)| *room);
-            drop(inquiry.answer.send(rooms.collect()));
+            drop(query.response.send(rooms.collect()));
         }
         batches.push_back(batch);
         self.arrived.notify_waiters();
@@ -97,7 +97,7 @@ impl TestNode {
         let worker = Arc::new(FakeWorker::default());
         let woken = worker.clone();
         let queue = WorkerQueue::new(0, 64 << 20, move || woken.drain());
-        worker.queue.get_or_init(|| queue.clone()).take_inquiries();
+        worker.queue.get_or_init(|| queue.clone()).take_rooms_queries();
         for n in 0..=u8::MAX {
             let name = n.to_string();
             let account = User { id: user(n), display: name.clone(), name, admin: false, created_at: 0, last_seen: None };
@@ -114,8 +114,8 @@ impl TestNode {
     }
 
     /// Plants a bug: the I/O worker reports subscriptions that a removal has ended.
-    pub fn overlook_removals(&self) {
-        self.worker.overlooks_removals.store(true, Ordering::Relaxed);
+    pub fn ignore_removals(&self) {
+        self.worker.ignores_removals.store(true, Ordering::Relaxed);
     }
 
     pub fn worker_queue(&self) -> &WorkerQueue {
@@ -130,15 +130,15 @@ impl TestNode {
     pub fn submit(
         &self,
         user: UserId,
-        order: RequestHeader,
-        act: RoomCommand,
+        header: RequestHeader,
+        command: RoomCommand,
     ) -> oneshot::Receiver<Result<rest::Committed, schema::refusal::RequestError>> {
         let (reply, response) = oneshot::channel();
-        self.node.submit([Submission { user, header: order, act, destination: Destination::Caller(reply) }]);
+        self.node.submit([Submission { user, header, command, destination: Destination::Caller(reply) }]);
         response
     }
-    pub async fn execute(&self, user: UserId, order: RequestHeader, act: RoomCommand) -> Result<rest::Committed, ErrorCode> {
-        self.submit(user, order, act).await.expect("every request is answered").map_err(|refusal| refusal.code)
+    pub async fn execute(&self, user: UserId, order: RequestHeader, command: RoomCommand) -> Result<rest::Committed, ErrorCode> {
+        self.submit(user, order, command).await.expect("every request is answered").map_err(|refusal| refusal.code)
     }
     pub async fn post(&self, user: UserId, room: RoomId, after: u64, text: &str) -> Result<rest::Committed, ErrorCode> {
         self.execute(user, header(room, after), post(text)).await
@@ -149,8 +149,8 @@ impl TestNode {
     }
     pub async fn create_group(&self, owner: UserId, members: &[UserId]) -> RoomId {
         let room = RoomId(Uuid::now_v7());
-        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.to_vec() };
-        assert_eq!(self.execute(owner, header(room, 0), act).await.unwrap().seq, 1);
+        let command = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.to_vec() };
+        assert_eq!(self.execute(owner, header(room, 0), command).await.unwrap().seq, 1);
         room
     }
 
@@ -202,7 +202,7 @@ impl TestNode {
     }
     pub async fn wait_for_initial_sync(&self, connection: u32) -> (Ready, Vec<ServerEvent>) {
         self.wait_for(|command| match command {
-            WorkerCommand::Greet { connection: c, events, .. } if *c == connection_id(connection) => {
+            WorkerCommand::InitialSync { connection: c, events, .. } if *c == connection_id(connection) => {
                 let ServerEvent::Ready(ready) = events[0].event() else { panic!("an initial sync starts with `ready`: {events:?}") };
                 Some((ready.clone(), events[1..].iter().map(|e| e.event().clone()).collect()))
             }

@@ -57,7 +57,7 @@ pub(super) struct Comparison {
     pub overloaded: BTreeSet<NodeId>,
     pairs: BTreeMap<NodeId, BTreeMap<NodeId, Evidence>>,
     /// Observers and the peers that they find late.
-    complaints: BTreeSet<(NodeId, NodeId)>,
+    late_reports: BTreeSet<(NodeId, NodeId)>,
 }
 
 impl Comparison {
@@ -65,7 +65,7 @@ impl Comparison {
         self.pairs.entry(from).or_default().entry(to).or_default().merge(evidence);
         self.pairs.entry(to).or_default().entry(from).or_default().merge(evidence);
         if evidence.is_late(LATE_ROUNDS_TO_KEEP_DOWN) {
-            self.complaints.insert((from, to));
+            self.late_reports.insert((from, to));
         }
     }
 
@@ -76,7 +76,7 @@ impl Comparison {
             // Pairs with nodes that are down count too, so that a node which loses its links one by one does not displace its peers.
             let pairs = &self.pairs[node];
             let total: u64 = pairs.iter().filter(|(peer, _)| !self.stopped.contains(*peer)).map(|(_, pair)| pair.weight()).sum();
-            let complaints = pairs.keys().filter(|peer| self.complaints.contains(&(**peer, *node))).count();
+            let complaints = pairs.keys().filter(|peer| self.late_reports.contains(&(**peer, *node))).count();
             Reverse((total, complaints, rank(*node)))
         });
         suspects
@@ -105,7 +105,7 @@ impl Comparison {
 
     /// A network fault also delays the node's own requests. Load does so only if it delays the node's runtime.
     pub fn may_be_load(&self, node: NodeId) -> bool {
-        let is_explained = |peer| self.loaded.contains(&node) || !self.complaints.contains(&(node, peer));
+        let is_explained = |peer| self.loaded.contains(&node) || !self.late_reports.contains(&(node, peer));
         self.pairs_of(node).all(|(peer, pair)| !pair.is_disconnected && pair.unanswered_ms < STUCK_MS && is_explained(peer))
     }
 

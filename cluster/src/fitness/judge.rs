@@ -30,7 +30,7 @@ pub struct Findings {
 
 #[derive(Debug, Default)]
 pub struct Judge {
-    heard: BTreeMap<NodeId, LastHeartbeat>,
+    last_heartbeats: BTreeMap<NodeId, LastHeartbeat>,
     /// When each node that was just down was first and last seen down.
     recently_down: BTreeMap<NodeId, (u64, u64)>,
     /// The last node that was marked down for what may have been load.
@@ -63,11 +63,11 @@ type Reporters<'a> = BTreeMap<NodeId, Reporter<'a>>;
 impl Judge {
     /// Records a heartbeat, also this node's own.
     pub fn on_heartbeat(&mut self, node: NodeId, incarnation: u64, report: Option<Report>, now_ms: u64) {
-        self.heard.insert(node, LastHeartbeat { at_ms: now_ms, incarnation, report });
+        self.last_heartbeats.insert(node, LastHeartbeat { at_ms: now_ms, incarnation, report });
     }
 
-    pub fn has_heard(&self, node: NodeId, within_ms: u64, now_ms: u64) -> bool {
-        self.heard.get(&node).is_some_and(|heard| now_ms.saturating_sub(heard.at_ms) <= within_ms)
+    pub fn has_heartbeat(&self, node: NodeId, timeout_ms: u64, now_ms: u64) -> bool {
+        self.last_heartbeats.get(&node).is_some_and(|heard| now_ms.saturating_sub(heard.at_ms) <= timeout_ms)
     }
 
     /// Call it for each new state, because a node can return between two checks.
@@ -92,7 +92,7 @@ impl Judge {
         }
         self.on_state(state, now_ms);
         self.recently_down.retain(|_, (_, last_ms)| now_ms - *last_ms < JUST_DOWN_MS);
-        self.heard.retain(|node, _| state.nodes.contains_key(node));
+        self.last_heartbeats.retain(|node, _| state.nodes.contains_key(node));
         let leader = leading.filter(|_| self.pauses.running_ms() > REPORT_LIFETIME_MS)?;
         let mut findings = find_faults(state, &self.reporters(state, now_ms));
         self.find_late_nodes(state, leader, &mut findings.faults, now_ms);
@@ -156,7 +156,7 @@ impl Judge {
                 comparison.serving.insert(*id);
             }
             // Heartbeats are work too. They are all that a leader with a closed port misses.
-            let unanswered_ms = now_ms - self.heard.get(id).map_or(0, |heard| heard.at_ms).max(self.leading_since_ms);
+            let unanswered_ms = now_ms - self.last_heartbeats.get(id).map_or(0, |heard| heard.at_ms).max(self.leading_since_ms);
             if unanswered_ms > UNANSWERED_MS_MAX / 3 && *id != leader {
                 let evidence = Evidence { late_rounds: 0, unanswered_ms, is_disconnected: unanswered_ms >= UNANSWERED_MS_MAX };
                 comparison.add(leader, *id, evidence);
@@ -181,19 +181,19 @@ impl Judge {
     fn is_running(&self, state: &State, node: NodeId, now_ms: u64) -> bool {
         match state.nodes.get(&node).map(|node| node.status) {
             None | Some(Status::Joining) => false,
-            Some(Status::Down) => self.has_heard(node, UNANSWERED_MS_MAX, now_ms) || self.connected.contains(&node),
+            Some(Status::Down) => self.has_heartbeat(node, UNANSWERED_MS_MAX, now_ms) || self.connected.contains(&node),
             Some(_) => true,
         }
     }
 
     /// Goes by the last report, however old, because a faulty leader receives none.
     fn can_take_over(&self, state: &State, node: NodeId) -> bool {
-        let report = self.heard.get(&node).and_then(|heard| heard.report.as_ref());
+        let report = self.last_heartbeats.get(&node).and_then(|heard| heard.report.as_ref());
         state.has_status(node, Status::Active) && state.nodes[&node].spec.weight > 0 && !report.is_some_and(Report::has_lost_store)
     }
 
     fn reporters(&self, state: &State, now_ms: u64) -> Reporters<'_> {
-        let current = self.heard.iter().filter(|(id, _)| self.has_heard(**id, REPORT_LIFETIME_MS, now_ms));
+        let current = self.last_heartbeats.iter().filter(|(id, _)| self.has_heartbeat(**id, REPORT_LIFETIME_MS, now_ms));
         let reporters = current.filter_map(|(id, heard)| {
             let node = state.nodes.get(id).filter(|node| node.status != Status::Joining && node.incarnation == heard.incarnation)?;
             let report = heard.report.as_ref()?;

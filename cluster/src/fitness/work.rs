@@ -70,7 +70,7 @@ struct Record {
     /// Real work replaces probes until then.
     busy_until_ms: u64,
     is_probing: bool,
-    is_doubted: bool,
+    is_suspect: bool,
 }
 
 impl Record {
@@ -116,7 +116,7 @@ impl WorkLog {
         }
         if record.answered_ms < started_ms || !is_conclusive {
             // Only a probe can tell whether the peer has stalled, or whether the request just took its time.
-            record.is_doubted = true;
+            record.is_suspect = true;
         } else {
             record.count(is_late, started_ms);
             record.busy_until_ms = now_ms + WORK_LATE_MS;
@@ -130,8 +130,8 @@ impl WorkLog {
     }
 
     /// Records that a connection has failed, or that the messages on it are unconfirmed for too long.
-    pub fn on_doubt(&mut self, node: NodeId) {
-        self.records.entry(node).and_modify(|record| record.is_doubted = true);
+    pub fn on_suspicion(&mut self, node: NodeId) {
+        self.records.entry(node).and_modify(|record| record.is_suspect = true);
     }
 
     /// Must be called once for each probe that [`Self::check`] has asked for. `is_loaded`: either node's runtime is delayed.
@@ -176,7 +176,7 @@ impl WorkLog {
             let record = &self.records[&peer.node];
             let is_turn = peer.probe_interval_ms.is_some_and(|ms| has_suspect || now_ms / ms != record.probed_ms / ms);
             let stands_in = now_ms >= record.busy_until_ms && (is_turn || record.history != 0);
-            !record.is_probing && (stands_in || record.is_doubted || record.unanswered_since_ms.is_some())
+            !record.is_probing && (stands_in || record.is_suspect || record.unanswered_since_ms.is_some())
         };
         let mut due: Vec<_> = peers.iter().filter(is_due).collect();
         due.sort_by_key(|peer| (!peer.is_up && !peer.is_connected, self.records[&peer.node].probed_ms));
@@ -186,7 +186,7 @@ impl WorkLog {
             record.unanswered_since_ms.get_or_insert(now_ms);
             record.probed_ms = now_ms;
             record.is_probing = true;
-            record.is_doubted = false;
+            record.is_suspect = false;
         }
         due.iter().map(|peer| peer.node).collect()
     }

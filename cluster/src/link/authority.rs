@@ -24,11 +24,11 @@ const CLOCK_SKEW_MARGIN: Duration = DAY;
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
     #[error("cannot create a certificate: {0}")]
-    Make(#[from] rcgen::Error),
+    Generate(#[from] rcgen::Error),
     #[error("cannot read a certificate or key: {0}")]
     Read(#[from] rustls_pki_types::pem::Error),
     #[error("certificate has no expiry date")]
-    NoEnd,
+    NoExpiry,
 }
 
 pub struct Authority {
@@ -130,8 +130,8 @@ impl Credentials {
         })
     }
     pub fn expires_at(&self) -> Result<SystemTime, AuthorityError> {
-        let (_, certificate) = x509_parser::parse_x509_certificate(&self.certificate).map_err(|_| AuthorityError::NoEnd)?;
-        let seconds = u64::try_from(certificate.validity().not_after.timestamp()).map_err(|_| AuthorityError::NoEnd)?;
+        let (_, certificate) = x509_parser::parse_x509_certificate(&self.certificate).map_err(|_| AuthorityError::NoExpiry)?;
+        let seconds = u64::try_from(certificate.validity().not_after.timestamp()).map_err(|_| AuthorityError::NoExpiry)?;
         Ok(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds))
     }
     /// The certificate's SHA-256, as recorded in the cluster state.

@@ -23,17 +23,17 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A request from an unauthenticated peer, and the channel for its response.
 pub struct BootstrapRequest {
     pub body: Bytes,
-    pub answer: oneshot::Sender<Bytes>,
+    pub response: oneshot::Sender<Bytes>,
 }
 
 /// Errors: the address is unreachable, the node is not certified by `authority`, or it rejects the request or times out.
 pub async fn send_bootstrap_request<T: Transport>(transport: &T, address: &str, authority: [u8; 32], body: Bytes) -> io::Result<Bytes> {
     let exchange = async {
-        let mut stream = transport.knock(address, authority).await?;
-        let within_ms = RESPONSE_TIMEOUT.as_millis() as u32;
-        write_frame(&mut stream, &Frame::Ask { id: 1, table: 0, within_ms, body }).await?;
+        let mut stream = transport.dial_bootstrap(address, authority).await?;
+        let timeout_ms = RESPONSE_TIMEOUT.as_millis() as u32;
+        write_frame(&mut stream, &Frame::Request { id: 1, table: 0, within_ms: timeout_ms, body }).await?;
         match read_frame(&mut stream, RESPONSE_BYTES_MAX).await? {
-            Frame::Answer { answered: ResponseBody::Done(body), .. } => Ok(body),
+            Frame::Response { response: ResponseBody::Done(body), .. } => Ok(body),
             _ => Err(io::Error::new(io::ErrorKind::PermissionDenied, "the peer rejected the connection")),
         }
     };
@@ -43,15 +43,15 @@ pub async fn send_bootstrap_request<T: Transport>(transport: &T, address: &str, 
 pub(super) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, handler: &dyn LinkHandler) -> io::Result<()> {
     let request =
         timeout(IO_TIMEOUT, read_frame(&mut stream, REQUEST_BYTES_MAX)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?;
-    let Frame::Ask { id, body, .. } = request else { return Err(io::ErrorKind::InvalidData.into()) };
+    let Frame::Request { id, body, .. } = request else { return Err(io::ErrorKind::InvalidData.into()) };
     let (answer, response_rx) = oneshot::channel();
-    handler.knocked(BootstrapRequest { body, answer });
+    handler.knocked(BootstrapRequest { body, response: answer });
     let response = match timeout(RESPONSE_TIMEOUT, response_rx).await {
         Ok(Ok(body)) => ResponseBody::Done(body),
-        Ok(Err(_)) => ResponseBody::Refused(Refusal::Stranger),
+        Ok(Err(_)) => ResponseBody::Refused(Refusal::NotMember),
         Err(_) => ResponseBody::Refused(Refusal::Gone),
     };
-    timeout(IO_TIMEOUT, write_frame(&mut stream, &Frame::Answer { id, table: 0, answered: response })).await.unwrap_or(Ok(()))
+    timeout(IO_TIMEOUT, write_frame(&mut stream, &Frame::Response { id, table: 0, answered: response })).await.unwrap_or(Ok(()))
 }
 
 async fn write_frame<S: AsyncWrite + Unpin>(stream: &mut S, frame: &Frame) -> io::Result<()> {

@@ -21,7 +21,7 @@ pub enum FrameError {
     #[error("malformed frame: {0}")]
     Malformed(String),
     #[error("unexpected {0}")]
-    OutOfPlace(&'static str),
+    Unexpected(&'static str),
     #[error("peer exceeded its flow-control window by {over} bytes")]
     OverCredit { over: usize },
 }
@@ -74,8 +74,8 @@ mod tests {
     fn frames_round_trip_however_the_stream_is_split() {
         let frames = [
             Frame::Ping {},
-            Frame::Say { table: 7, body: Bytes::from_static(b"\x00\xff") },
-            Frame::Answer { id: u64::MAX, table: 8, answered: ResponseBody::Done(Bytes::from(vec![1; 300])) },
+            Frame::Message { table: 7, body: Bytes::from_static(b"\x00\xff") },
+            Frame::Response { id: u64::MAX, table: 8, answered: ResponseBody::Done(Bytes::from(vec![1; 300])) },
         ];
         let mut bytes = Vec::new();
         frames.iter().for_each(|frame| encode(frame, &mut bytes));
@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn the_longest_body_fits_a_frame() {
         let (body, mut bytes) = (Bytes::from(vec![0xff; BODY_BYTES_MAX]), Vec::new());
-        encode(&Frame::Ask { id: u64::MAX, table: u64::MAX, within_ms: u32::MAX, body }, &mut bytes);
+        encode(&Frame::Request { id: u64::MAX, table: u64::MAX, within_ms: u32::MAX, body }, &mut bytes);
         assert!(bytes.len() <= LENGTH_BYTES + FRAME_BYTES_MAX);
     }
 

@@ -30,7 +30,8 @@ impl VersionRange {
 #[serde(rename_all = "snake_case")]
 pub enum Lane {
     /// The cluster lane: heartbeats and Raft.
-    Group,
+    #[serde(rename = "group")]
+    Cluster,
     /// The chat lane: requests and events.
     Chat,
 }
@@ -44,25 +45,31 @@ pub enum Frame {
     Welcome(Welcome),
     /// Rejects a `Hello`. The connection then closes.
     Refused {
-        why: Refusal,
+        #[serde(rename = "why")]
+        reason: Refusal,
     },
-    /// A one-way message. Here and in `Ask` and `Answer`, `table` is the newest slot table version known to the sender.
-    Say {
+    /// A one-way message. Here and in `Request` and `Response`, `table` is the newest slot table version known to the sender.
+    #[serde(rename = "say")]
+    Message {
         table: u64,
         body: Bytes,
     },
     /// A request. The caller stops waiting for the response `within_ms` after the request arrives.
-    Ask {
+    #[serde(rename = "ask")]
+    Request {
         id: u64,
         table: u64,
-        within_ms: u32,
+        #[serde(rename = "within_ms")]
+        timeout_ms: u32,
         body: Bytes,
     },
     /// The response to the request with this `id`.
-    Answer {
+    #[serde(rename = "answer")]
+    Response {
         id: u64,
         table: u64,
-        answered: ResponseBody,
+        #[serde(rename = "answered")]
+        response: ResponseBody,
     },
     /// Flow control: the receiver of this frame may send this many more body bytes.
     Credit {
@@ -75,7 +82,8 @@ pub enum Frame {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     /// The protocol versions that the dialling side supports.
-    pub speaks: VersionRange,
+    #[serde(rename = "speaks")]
+    pub versions: VersionRange,
     pub node: NodeId,
     pub lane: Lane,
     /// Unique to each connection.
@@ -104,7 +112,8 @@ pub enum Refusal {
     /// The nodes have no protocol version in common.
     Version,
     /// The certificate belongs to another node, or to no member of the cluster.
-    Stranger,
+    #[serde(rename = "stranger")]
+    NotMember,
     /// Too many requests or bytes are pending.
     Busy,
     /// The handler dropped the request without responding.
@@ -114,13 +123,13 @@ pub enum Refusal {
 impl Frame {
     /// Whether the frame is a message, request or response, as opposed to a control frame or a probe.
     pub fn is_peer_message(&self) -> bool {
-        matches!(self, Self::Say { .. } | Self::Answer { .. }) || matches!(self, Self::Ask { body, .. } if body[..] != PROBE)
+        matches!(self, Self::Message { .. } | Self::Response { .. }) || matches!(self, Self::Request { body, .. } if body[..] != PROBE)
     }
 
     /// The flow-control credit that the frame consumes.
     pub fn body_bytes(&self) -> usize {
         match self {
-            Self::Say { body, .. } | Self::Ask { body, .. } => body.len(),
+            Self::Message { body, .. } | Self::Request { body, .. } => body.len(),
             _ => 0,
         }
     }

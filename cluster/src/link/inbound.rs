@@ -13,15 +13,15 @@ pub enum InboundEvent {
     /// The handshake is complete.
     Arrived(Hello),
     /// A one-way message.
-    Said {
+    Message {
         table: u64,
         body: bytes::Bytes,
     },
     /// A request.
-    Asked {
+    Request {
         id: u64,
         table: u64,
-        within_ms: u32,
+        timeout_ms: u32,
         body: bytes::Bytes,
     },
 }
@@ -64,25 +64,25 @@ impl Inbound {
     pub fn handle_frame(&mut self, frame: Frame) -> Result<InboundEvent, FrameError> {
         match frame {
             Frame::Hello(hello) if !self.handshake_done => Ok(self.handle_hello(hello)),
-            Frame::Say { table, body } if self.handshake_done => {
+            Frame::Message { table, body } if self.handshake_done => {
                 self.reserve(body.len())?;
-                Ok(InboundEvent::Said { table, body })
+                Ok(InboundEvent::Message { table, body })
             }
-            Frame::Ask { id, table, within_ms, body } if self.handshake_done => {
+            Frame::Request { id, table, timeout_ms, body } if self.handshake_done => {
                 self.reserve(body.len())?;
-                Ok(InboundEvent::Asked { id, table, within_ms, body })
+                Ok(InboundEvent::Request { id, table, within_ms: timeout_ms, body })
             }
             Frame::Ping {} if self.handshake_done => {
                 self.queue.push_back(Frame::Pong {});
                 Ok(InboundEvent::Nothing)
             }
-            _ => Err(FrameError::OutOfPlace("frame from the peer")),
+            _ => Err(FrameError::Unexpected("frame from the peer")),
         }
     }
 
     fn handle_hello(&mut self, hello: Hello) -> InboundEvent {
-        let refusal = match VersionRange::SUPPORTED.negotiate(hello.speaks) {
-            _ if hello.node != self.remote_node => Some(Refusal::Stranger),
+        let refusal = match VersionRange::SUPPORTED.negotiate(hello.versions) {
+            _ if hello.node != self.remote_node => Some(Refusal::NotMember),
             None => Some(Refusal::Version),
             Some(version) => {
                 self.handshake_done = true;
@@ -91,8 +91,8 @@ impl Inbound {
             }
         };
         match refusal {
-            Some(why) => {
-                self.queue.push_back(Frame::Refused { why });
+            Some(reason) => {
+                self.queue.push_back(Frame::Refused { why: reason });
                 self.closing = true;
                 InboundEvent::Nothing
             }
@@ -130,7 +130,7 @@ impl Inbound {
             self.response_bytes += body.len();
             self.closing |= self.response_bytes > self.response_bytes_max;
         }
-        self.queue.push_back(Frame::Answer { id, table: self.table, answered: response });
+        self.queue.push_back(Frame::Response { id, table: self.table, answered: response });
     }
 
     /// Moves about `bytes_max` of queued frames into `frames`. Returns `false` if the connection must close after sending them.
@@ -139,7 +139,7 @@ impl Inbound {
         while bytes < bytes_max
             && let Some(frame) = self.queue.pop_front()
         {
-            let body_bytes = if let Frame::Answer { answered: ResponseBody::Done(body), .. } = &frame { body.len() } else { 0 };
+            let body_bytes = if let Frame::Response { response: ResponseBody::Done(body), .. } = &frame { body.len() } else { 0 };
             self.response_bytes -= body_bytes;
             bytes += body_bytes + 64;
             frames.push(frame);

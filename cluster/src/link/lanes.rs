@@ -11,47 +11,47 @@ use super::listener::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo}
 use super::quiet::QuietLinks;
 
 pub struct Lanes {
-    pub group: Arc<dyn LinkHandler>,
+    pub cluster: Arc<dyn LinkHandler>,
     pub chat: Arc<dyn LinkHandler>,
 }
 
 impl Lanes {
     fn handler(&self, from: SenderInfo) -> &dyn LinkHandler {
         match from.lane {
-            Lane::Group => &*self.group,
+            Lane::Cluster => &*self.cluster,
             Lane::Chat => &*self.chat,
         }
     }
 }
 
 impl LinkHandler for Lanes {
-    fn arrived(&self, from: SenderInfo) {
-        self.handler(from).arrived(from);
+    fn on_connected(&self, from: SenderInfo) {
+        self.handler(from).on_connected(from);
     }
-    fn said(&self, message: ReceivedMessage) {
-        self.handler(message.from).said(message);
+    fn on_message(&self, message: ReceivedMessage) {
+        self.handler(message.from).on_message(message);
     }
-    fn asked(&self, request: ReceivedRequest) {
+    fn on_request(&self, request: ReceivedRequest) {
         if request.body[..] != PROBE {
-            return self.handler(request.from).asked(request);
+            return self.handler(request.from).on_request(request);
         }
         // A probe waits for the runtime as a request does. An empty echo says that load may have delayed it.
         let echo = if self.quiet_links().is_loaded() { Bytes::new() } else { request.body.clone() };
         tokio::spawn(async move { request.respond(Ok(echo), 0) });
     }
-    fn gone(&self, from: SenderInfo) {
-        self.handler(from).gone(from);
+    fn on_disconnected(&self, from: SenderInfo) {
+        self.handler(from).on_disconnected(from);
     }
     fn runtime(&self, lane: Lane) -> Option<Handle> {
         match lane {
-            Lane::Group => self.group.runtime(lane),
+            Lane::Cluster => self.cluster.runtime(lane),
             Lane::Chat => self.chat.runtime(lane),
         }
     }
     fn knocked(&self, request: BootstrapRequest) {
-        self.group.knocked(request);
+        self.cluster.knocked(request);
     }
     fn quiet_links(&self) -> QuietLinks {
-        self.group.quiet_links()
+        self.cluster.quiet_links()
     }
 }

@@ -27,13 +27,13 @@ use crate::NodeId;
 /// Receives a listener's traffic. Methods are called in arrival order and must not block.
 pub trait LinkHandler: Send + Sync + 'static {
     /// A node has connected. Nothing more arrives from its previous connection on this lane.
-    fn arrived(&self, from: SenderInfo);
+    fn on_connected(&self, from: SenderInfo);
     /// Handles a one-way message.
-    fn said(&self, message: ReceivedMessage);
+    fn on_message(&self, message: ReceivedMessage);
     /// Handles a request.
-    fn asked(&self, request: ReceivedRequest);
+    fn on_request(&self, request: ReceivedRequest);
     /// A connection has closed.
-    fn gone(&self, from: SenderInfo);
+    fn on_disconnected(&self, from: SenderInfo);
     /// The runtime on which this lane is read and handled. `None` means the listener's runtime.
     fn runtime(&self, _lane: Lane) -> Option<Handle> {
         None
@@ -71,7 +71,7 @@ pub struct ReceivedRequest {
     pub table: u64,
     pub body: Bytes,
     /// The deadline, after which the caller no longer waits for the response.
-    pub until: Instant,
+    pub deadline: Instant,
     id: u64,
     responded: bool,
     permit: WindowPermit,
@@ -253,14 +253,22 @@ impl<R: LinkHandler> Acceptor<R> {
                         registration = Some(Registration::acquire(self, from).await);
                         handshake_permit = None;
                     }
-                    (Ok(InboundEvent::Said { table, body }), Some(registration)) => {
+                    (Ok(InboundEvent::Message { table, body }), Some(registration)) => {
                         let permit = WindowPermit { connection: conn.clone(), bytes: body.len() };
-                        self.handler.said(ReceivedMessage { from: registration.from, table, body, _permit: permit });
+                        self.handler.on_message(ReceivedMessage { from: registration.from, table, body, _permit: permit });
                     }
-                    (Ok(InboundEvent::Asked { id, table, within_ms, body }), Some(registration)) => {
+                    (Ok(InboundEvent::Request { id, table, timeout_ms, body }), Some(registration)) => {
                         let permit = WindowPermit { connection: conn.clone(), bytes: body.len() };
-                        let until = Instant::now() + Duration::from_millis(u64::from(within_ms));
-                        self.handler.asked(ReceivedRequest { from: registration.from, table, body, until, id, responded: false, permit });
+                        let deadline = Instant::now() + Duration::from_millis(u64::from(timeout_ms));
+                        self.handler.on_request(ReceivedRequest {
+                            from: registration.from,
+                            table,
+                            body,
+                            deadline,
+                            id,
+                            responded: false,
+                            permit,
+                        });
                     }
                     (Ok(_), _) => {}
                     (Err(error), _) => return io::Error::other(error),
@@ -303,7 +311,7 @@ impl<'a, R: LinkHandler> Registration<'a, R> {
             entry.lock.clone().lock_owned()
         };
         let guard = lock.await;
-        acceptor.handler.arrived(from);
+        acceptor.handler.on_connected(from);
         Self { acceptor, from, evict, _guard: guard }
     }
 
@@ -317,7 +325,7 @@ impl<'a, R: LinkHandler> Registration<'a, R> {
 
 impl<R: LinkHandler> Drop for Registration<'_, R> {
     fn drop(&mut self) {
-        self.acceptor.handler.gone(self.from);
+        self.acceptor.handler.on_disconnected(self.from);
     }
 }
 

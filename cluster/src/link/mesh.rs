@@ -79,7 +79,7 @@ impl Mesh {
         dial_locks.retain(|node, dial_lock| addresses.contains_key(node) || Arc::strong_count(dial_lock) > 1);
         for (node, address) in addresses.iter().filter(|(node, _)| **node != self.local) {
             peers.entry(*node).or_insert_with(|| {
-                let target = DialTarget { us: self.local, them: *node, address: address.clone(), lane: self.lane };
+                let target = DialTarget { local_node: self.local, remote_node: *node, address: address.clone(), lane: self.lane };
                 let peer = (self.dial)(target, dial_locks.entry(*node).or_default().clone());
                 peer.set_table_version(*table);
                 DialledPeer { address: address.clone(), peer }
@@ -94,7 +94,7 @@ impl Mesh {
 
     /// Queues a message behind earlier ones to the same node. After an error it is never delivered. An unknown node is unreachable.
     pub fn send(&self, to: NodeId, body: Bytes) -> Result<(), SendError> {
-        self.inner.read().peers.get(&to).map_or(Err(SendError::Away), |dialled| dialled.peer.send(body))
+        self.inner.read().peers.get(&to).map_or(Err(SendError::Unreachable), |dialled| dialled.peer.send(body))
     }
 
     /// Queues a request before the future is polled, in order with messages. Fails at once if the node is unreachable or unknown.
@@ -103,8 +103,8 @@ impl Mesh {
         let work = is_work.then(|| (self.quiet_links.clone(), self.quiet_links.now_ms()));
         let pending = self.inner.read().peers.get(&to).map(|dialled| dialled.peer.request(body, timeout));
         async move {
-            let response = pending.ok_or(CallError::Away)?.await;
-            if let Some((links, started_ms)) = work.filter(|_| matches!(response, Ok(_) | Err(CallError::Late))) {
+            let response = pending.ok_or(CallError::Unreachable)?.await;
+            if let Some((links, started_ms)) = work.filter(|_| matches!(response, Ok(_) | Err(CallError::TimedOut))) {
                 links.work(|work, now_ms| work.on_request(to, response.is_ok(), started_ms, now_ms));
             }
             response
@@ -125,6 +125,6 @@ impl Mesh {
 
     pub fn connected_nodes(&self) -> Vec<NodeId> {
         let inner = self.inner.read();
-        inner.peers.iter().filter(|(_, dialled)| *dialled.peer.status().borrow() != Status::Away).map(|(node, _)| *node).collect()
+        inner.peers.iter().filter(|(_, dialled)| *dialled.peer.status().borrow() != Status::Unreachable).map(|(node, _)| *node).collect()
     }
 }

@@ -18,7 +18,7 @@ pub struct Limits {
     /// The size of the send queue in bytes. A message that would exceed it resets the connection.
     pub queue_bytes_max: usize,
     /// The maximum number of pending requests. Further ones are rejected as `Busy`.
-    pub asks_max: usize,
+    pub requests_max: usize,
     /// The connection is dead after this long without a received frame. A ping is sent after a third of it.
     pub silence_ms: u64,
     /// The maximum body bytes that a dialling peer may have in flight to this node.
@@ -27,14 +27,14 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { queue_bytes_max: 8 << 20, asks_max: 16_384, silence_ms: 3_000, window_bytes: 4 << 20 }
+        Self { queue_bytes_max: 8 << 20, requests_max: 16_384, silence_ms: 3_000, window_bytes: 4 << 20 }
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
     #[error("not connected to the node")]
-    Away,
+    Unreachable,
     #[error("send queue to the node is full; connection reset")]
     Full,
     #[error("message exceeds the frame size limit")]
@@ -45,12 +45,12 @@ pub enum SendError {
 pub enum CallError {
     /// The node is unreachable and the request was never sent, so a retry is safe.
     #[error("not connected to the node")]
-    Away,
+    Unreachable,
     /// The connection broke. The request may or may not have been executed.
     #[error("connection lost before the response arrived")]
     Lost,
     #[error("request timed out")]
-    Late,
+    TimedOut,
     #[error("message exceeds the frame size limit")]
     TooLong,
     #[error("the node rejected the request: {0:?}")]
@@ -84,7 +84,7 @@ pub struct Outbound<T> {
     idle: bool,
     /// Whether the connection may go without pings while it has nothing to confirm.
     may_rest: bool,
-    is_resting: bool,
+    is_idle_allowed: bool,
     /// Multiplies the silence after which the connection is dead.
     timeout_factor: u32,
     /// Something was sent, or a probe was requested, after the last ping, and no response has confirmed it.
@@ -115,7 +115,7 @@ impl<T> Outbound<T> {
             overflowed: false,
             idle: false,
             may_rest: false,
-            is_resting: false,
+            is_idle_allowed: false,
             timeout_factor: 1,
             needs_ping: false,
             last_request: None,
@@ -154,7 +154,7 @@ impl<T> Outbound<T> {
     /// Discards the send queue and fails all pending requests with [`CallError::Lost`].
     pub fn on_disconnected(&mut self) -> Vec<Completion<T>> {
         self.phase = Phase::Disconnected;
-        self.is_resting = false;
+        self.is_idle_allowed = false;
         self.unanswered_pings = 0;
         self.overdue_at_ms = None;
         self.queue.clear();
@@ -165,7 +165,7 @@ impl<T> Outbound<T> {
     /// Queues a message. After [`SendError::Full`] the connection closes, so that no later message is delivered past the gap.
     pub fn send(&mut self, body: Bytes) -> Result<(), SendError> {
         if self.phase != Phase::Connected || self.overflowed {
-            return Err(SendError::Away);
+            return Err(SendError::Unreachable);
         }
         if body.len() > BODY_BYTES_MAX {
             return Err(SendError::TooLong);
@@ -175,17 +175,17 @@ impl<T> Outbound<T> {
             return Err(SendError::Full);
         }
         self.queue_bytes += body.len();
-        self.queue.push_back(Frame::Say { table: self.table, body });
+        self.queue.push_back(Frame::Message { table: self.table, body });
         Ok(())
     }
 
     /// Queues a request. `waiter` is completed exactly once: in the returned error, or by a later call.
-    pub fn request(&mut self, body: Bytes, within_ms: u32, waiter: T, now_ms: u64) -> Result<(), Completion<T>> {
+    pub fn request(&mut self, body: Bytes, timeout_ms: u32, waiter: T, now_ms: u64) -> Result<(), Completion<T>> {
         let refused = if self.phase != Phase::Connected || self.overflowed {
-            Some(CallError::Away)
+            Some(CallError::Unreachable)
         } else if body.len() > BODY_BYTES_MAX {
             Some(CallError::TooLong)
-        } else if self.pending.len() >= self.limits.asks_max || self.queue_bytes + body.len() > self.limits.queue_bytes_max {
+        } else if self.pending.len() >= self.limits.requests_max || self.queue_bytes + body.len() > self.limits.queue_bytes_max {
             // The caller sees the failure and no ordering depends on a request, so the connection stays open.
             Some(CallError::Refused(Refusal::Busy))
         } else {
@@ -197,8 +197,8 @@ impl<T> Outbound<T> {
         let id = self.next_id;
         self.next_id += 1;
         self.queue_bytes += body.len();
-        self.pending.insert(id, (waiter, now_ms + u64::from(within_ms)));
-        self.queue.push_back(Frame::Ask { id, table: self.table, within_ms, body });
+        self.pending.insert(id, (waiter, now_ms + u64::from(timeout_ms)));
+        self.queue.push_back(Frame::Request { id, table: self.table, within_ms: timeout_ms, body });
         Ok(())
     }
 
@@ -214,7 +214,7 @@ impl<T> Outbound<T> {
             }
             let frame = self.queue.pop_front().expect("the queue has a front frame");
             self.queue_bytes -= body_bytes;
-            if let Frame::Ask { id, .. } = frame
+            if let Frame::Request { id, .. } = frame
                 && !self.pending.contains_key(&id)
             {
                 continue;
@@ -225,7 +225,7 @@ impl<T> Outbound<T> {
             }
             if frame.is_peer_message() {
                 self.needs_ping = true;
-                self.last_request = if let Frame::Ask { id, .. } = frame { Some(id) } else { None };
+                self.last_request = if let Frame::Request { id, .. } = frame { Some(id) } else { None };
             }
             self.credit_bytes -= body_bytes as i64;
             bytes += body_bytes + 64;
@@ -242,8 +242,8 @@ impl<T> Outbound<T> {
                 (self.phase, self.credit_bytes) = (Phase::Connected, i64::from(window_bytes));
                 Ok((true, None))
             }
-            (Frame::Refused { .. }, Phase::Handshake) => Err(FrameError::OutOfPlace("rejection of this node's hello")),
-            (Frame::Answer { id, answered: response, .. }, Phase::Connected) => {
+            (Frame::Refused { .. }, Phase::Handshake) => Err(FrameError::Unexpected("rejection of this node's hello")),
+            (Frame::Response { id, response, .. }, Phase::Connected) => {
                 self.needs_ping &= self.last_request != Some(id);
                 // A response that arrives after its timeout has no waiter and is dropped.
                 let completed = self.pending.remove(&id).map(|(waiter, _)| match response {
@@ -260,19 +260,19 @@ impl<T> Outbound<T> {
                 self.unanswered_pings = self.unanswered_pings.saturating_sub(1);
                 Ok((false, None))
             }
-            _ => Err(FrameError::OutOfPlace("frame from the peer")),
+            _ => Err(FrameError::Unexpected("frame from the peer")),
         }
     }
 
     /// Expires requests and sends pings. Returns `false` if the connection has timed out or overflowed.
     pub fn tick(&mut self, now_ms: u64, completed: &mut Vec<Completion<T>>) -> bool {
         for (_, (waiter, _)) in self.pending.extract_if(|_, (_, deadline_ms)| *deadline_ms <= now_ms) {
-            completed.push((waiter, Err(CallError::Late)));
+            completed.push((waiter, Err(CallError::TimedOut)));
         }
         let is_probed = std::mem::take(&mut self.is_probed);
-        let was_resting = self.is_resting;
-        self.is_resting = self.can_rest();
-        if self.is_resting {
+        let was_resting = self.is_idle_allowed;
+        self.is_idle_allowed = self.can_rest();
+        if self.is_idle_allowed {
             return true;
         }
         if was_resting {
@@ -319,8 +319,8 @@ impl<T> Outbound<T> {
     }
 
     /// A resting connection needs no tick until something is queued or the policy changes.
-    pub(super) fn is_resting(&self) -> bool {
-        self.is_resting
+    pub(super) fn is_idle_allowed(&self) -> bool {
+        self.is_idle_allowed
     }
 
     /// Returns `true` once for each ping that is overdue, on a connection that may rest.
@@ -356,7 +356,7 @@ mod tests {
 
     fn resting() -> Outbound<()> {
         let mut core = Outbound::new(Limits::default());
-        core.on_connected(Hello { speaks: VersionRange::SUPPORTED, node: NodeId(1), lane: Lane::Chat, session: 1 }, 0);
+        core.on_connected(Hello { versions: VersionRange::SUPPORTED, node: NodeId(1), lane: Lane::Chat, session: 1 }, 0);
         tick(&mut core, 0);
         core.handle_frame(Frame::Welcome(Welcome { version: 1, node: NodeId(2), window_bytes: 100 }), 0).unwrap();
         core.set_policy(true, false);
@@ -368,15 +368,15 @@ mod tests {
     fn connection_rests_again_only_when_a_pong_has_confirmed_every_message() {
         let mut core = resting();
         core.send(Bytes::from_static(b"body")).unwrap();
-        assert!(matches!(tick(&mut core, 70_000).unwrap()[..], [Frame::Say { .. }]));
+        assert!(matches!(tick(&mut core, 70_000).unwrap()[..], [Frame::Message { .. }]));
         assert_eq!(tick(&mut core, 70_999), Some(Vec::new()));
         core.send(Bytes::from_static(b"body")).unwrap();
-        assert!(matches!(tick(&mut core, 71_000).unwrap()[..], [Frame::Ping {}, Frame::Say { .. }]));
+        assert!(matches!(tick(&mut core, 71_000).unwrap()[..], [Frame::Ping {}, Frame::Message { .. }]));
         core.handle_frame(Frame::Pong {}, 71_001).unwrap();
         assert_eq!(tick(&mut core, 72_001), Some(vec![Frame::Ping {}]), "the first ping preceded the second message");
         core.handle_frame(Frame::Pong {}, 72_002).unwrap();
         assert_eq!(tick(&mut core, 99_000), Some(Vec::new()));
-        assert!(core.is_resting() && !core.take_overdue(99_000));
+        assert!(core.is_idle_allowed() && !core.take_overdue(99_000));
     }
 
     #[test]
@@ -389,9 +389,9 @@ mod tests {
                 core.send(Bytes::from_static(b"later")).unwrap();
             }
             assert!(!tick(&mut core, 70_000).unwrap().contains(&Frame::Ping {}));
-            core.handle_frame(Frame::Answer { id: 1, table: 0, answered: ResponseBody::Done(Bytes::new()) }, 70_001).unwrap();
+            core.handle_frame(Frame::Response { id: 1, table: 0, answered: ResponseBody::Done(Bytes::new()) }, 70_001).unwrap();
             assert_eq!(tick(&mut core, 71_001).unwrap().len(), usize::from(has_later_message));
-            assert_eq!(core.is_resting(), !has_later_message);
+            assert_eq!(core.is_idle_allowed(), !has_later_message);
         }
     }
 

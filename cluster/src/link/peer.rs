@@ -32,7 +32,7 @@ const REDIAL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
     /// Not connected.
-    Away,
+    Unreachable,
     /// Connected. Messages from an earlier session may have been lost.
     Up { session: u64 },
 }
@@ -42,7 +42,7 @@ pub trait ConnectionObserver: Send + Sync + 'static {
     /// A session has started. Later messages belong to it, and none of its responses has been delivered yet.
     fn up(&self, _node: NodeId, _session: u64) {}
     /// The session has ended. Its pending requests fail after this call.
-    fn away(&self, _node: NodeId) {}
+    fn on_unreachable(&self, _node: NodeId) {}
 }
 
 impl ConnectionObserver for () {}
@@ -77,9 +77,9 @@ pub struct Peer {
 #[derive(Clone, Debug)]
 pub struct DialTarget {
     /// The local node.
-    pub us: NodeId,
+    pub local_node: NodeId,
     /// The remote node.
-    pub them: NodeId,
+    pub remote_node: NodeId,
     pub address: String,
     pub lane: Lane,
 }
@@ -100,9 +100,9 @@ impl Peer {
         (dial_lock, started): (DialLock, Instant),
     ) -> Self {
         let core = Mutex::new(Outbound::new(limits));
-        let status = watch::Sender::new(Status::Away);
+        let status = watch::Sender::new(Status::Unreachable);
         let shared = Arc::new(Shared {
-            remote_node: target.them,
+            remote_node: target.remote_node,
             lane: target.lane,
             core,
             wake_writer: Notify::new(),
@@ -130,7 +130,7 @@ impl Peer {
     pub fn send(&self, body: Bytes) -> Result<(), SendError> {
         let (result, is_resting) = {
             let mut core = self.shared.core.lock();
-            (core.send(body), core.is_resting())
+            (core.send(body), core.is_idle_allowed())
         };
         self.shared.wake_writer.notify_one();
         if is_resting || result == Err(SendError::Full) {
@@ -142,12 +142,12 @@ impl Peer {
     /// Queues a request before the future is polled, so that it stays in order with messages.
     pub fn request(&self, body: Bytes, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
         let (waiter, response) = oneshot::channel();
-        let within_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
+        let timeout_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         // With a longer timeout, the next idle tick comes early enough, and the response usually arrives before it.
-        let is_urgent = u64::from(within_ms) <= IDLE_TICK_MS_MAX;
+        let is_urgent = u64::from(timeout_ms) <= IDLE_TICK_MS_MAX;
         let (queued, was_idle) = {
             let mut core = self.shared.core.lock();
-            (core.request(body, within_ms, waiter, self.shared.now_ms()), core.is_resting() || is_urgent && core.leave_idle())
+            (core.request(body, timeout_ms, waiter, self.shared.now_ms()), core.is_idle_allowed() || is_urgent && core.leave_idle())
         };
         self.shared.wake_writer.notify_one();
         if was_idle {
@@ -200,20 +200,20 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
     let mut backoff = REDIAL_BACKOFF;
     loop {
         // The timeout starts with the dial's turn.
-        let dial = async { tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.them, &target.address, target.lane)).await };
+        let dial = async { tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.remote_node, &target.address, target.lane)).await };
         if let Ok(Ok(stream)) = shared.quiet_links.pace(target.lane, dial).await {
             session += 1;
-            let hello = Hello { speaks: VersionRange::SUPPORTED, node: target.us, lane: target.lane, session };
+            let hello = Hello { versions: VersionRange::SUPPORTED, node: target.local_node, lane: target.lane, session };
             let was_up = run_connection(&shared, hello, stream).await;
             complete(shared.core.lock().on_disconnected());
-            shared.status.send_if_modified(|status| std::mem::replace(status, Status::Away) != Status::Away);
+            shared.status.send_if_modified(|status| std::mem::replace(status, Status::Unreachable) != Status::Unreachable);
             if was_up {
                 metrics().lost.increment(1);
                 shared.quiet_links.on_lost(shared.lane);
                 backoff.reset();
             }
         }
-        shared.quiet_links.on_doubt(shared.remote_node, shared.lane);
+        shared.quiet_links.on_suspicion(shared.remote_node, shared.lane);
         _ = tokio::time::timeout(backoff.next_jittered(rand::random()), shared.redial.notified()).await;
     }
 }
@@ -223,13 +223,13 @@ async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite>(shared:
     let session = hello.session;
     shared.core.lock().on_connected(hello, shared.now_ms());
     let (read, write) = tokio::io::split(stream);
-    let why = tokio::select! {
-        why = read_loop(shared, session, read) => why,
-        why = write_loop(shared, write) => why,
-        why = tick_loop(shared) => why,
+    let reason = tokio::select! {
+        reason = read_loop(shared, session, read) => reason,
+        reason = write_loop(shared, write) => reason,
+        reason = tick_loop(shared) => reason,
     };
-    tracing::debug!(%why, session, "peer connection closed");
-    *shared.status.borrow() != Status::Away
+    tracing::debug!(%reason, session, "peer connection closed");
+    *shared.status.borrow() != Status::Unreachable
 }
 
 /// Notifies the observer when a session starts, and when it ends for any reason.
@@ -248,7 +248,7 @@ impl Drop for SessionGuard<'_> {
     fn drop(&mut self) {
         let completed = self.0.core.lock().on_disconnected();
         self.0.quiet_links.set_connected(self.0.remote_node, self.0.lane, false);
-        self.0.observer.away(self.0.remote_node);
+        self.0.observer.on_unreachable(self.0.remote_node);
         complete(completed);
     }
 }
@@ -328,10 +328,10 @@ async fn tick_loop(shared: &Shared) -> io::Error {
             let silent_since = shared.started + Duration::from_millis(core.silent_since_ms());
             core.set_timeout_factor(policy.timeout_factor(shared.lane, silent_since).max(own_factor));
             core.set_policy(policy.may_rest(), std::mem::replace(&mut seen_probes, probes) != probes);
-            (core.tick(now_ms, &mut completed), core.take_overdue(now_ms), core.is_resting(), core.queue_bytes(), core.enter_idle())
+            (core.tick(now_ms, &mut completed), core.take_overdue(now_ms), core.is_idle_allowed(), core.queue_bytes(), core.enter_idle())
         };
         if is_overdue {
-            shared.quiet_links.on_doubt(shared.remote_node, shared.lane);
+            shared.quiet_links.on_suspicion(shared.remote_node, shared.lane);
         }
         // The gauge is updated here and not on dequeue, because it matters most for a peer that has stopped reading.
         gauge.set(queue_bytes);

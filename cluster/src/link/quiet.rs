@@ -154,23 +154,23 @@ impl QuietLinks {
 
     /// A dialled connection is slow to answer, or cannot be opened. The cluster lane, which load does not affect, must find out whether
     /// the path is broken.
-    pub(super) fn on_doubt(&self, node: NodeId, lane: Lane) {
-        self.0.work.lock().on_doubt(node);
+    pub(super) fn on_suspicion(&self, node: NodeId, lane: Lane) {
+        self.0.work.lock().on_suspicion(node);
         if lane == Lane::Chat {
-            self.probe(node, Lane::Group);
+            self.probe(node, Lane::Cluster);
         }
     }
 
     /// Records that a dialled connection has opened or closed.
     pub(super) fn set_connected(&self, node: NodeId, lane: Lane, is_up: bool) {
-        if lane == Lane::Group {
+        if lane == Lane::Cluster {
             let up_since = is_up.then(Instant::now);
             self.0.policies.lock().entry(node).or_default().send_modify(|policy| policy.cluster_lane_up_since = up_since);
         }
     }
 
     pub(super) fn on_lost(&self, lane: Lane) {
-        if lane == Lane::Group {
+        if lane == Lane::Cluster {
             self.0.cluster_lane_lost.notify_one();
         }
     }
@@ -222,7 +222,7 @@ mod tests {
             let times = tokio::task::JoinSet::from_iter(handshakes).join_all().await;
             *times.iter().max().unwrap() - *times.iter().min().unwrap()
         };
-        assert_eq!(start_times(Lane::Group).await, Duration::ZERO);
+        assert_eq!(start_times(Lane::Cluster).await, Duration::ZERO);
         assert_eq!(start_times(Lane::Chat).await, HANDSHAKE_TURN);
     }
 
@@ -235,7 +235,7 @@ mod tests {
         let due = Instant::now();
         tokio::time::advance(TIMEOUT).await;
         recovery.sample(due).await;
-        assert_eq!([Lane::Chat, Lane::Group].map(|lane| links.own_timeout_factor(lane)), [BUSY_PEER_FACTOR, 1]);
+        assert_eq!([Lane::Chat, Lane::Cluster].map(|lane| links.own_timeout_factor(lane)), [BUSY_PEER_FACTOR, 1]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -40,7 +40,7 @@ struct Endpoint {
     backlog: mpsc::Sender<SimIncoming>,
 }
 
-/// A transport's node ID, certificate fingerprint and trust check. Unset until [`Transport::appear`].
+/// A transport's node ID, certificate fingerprint and trust check. Unset until [`Transport::set_identity`].
 type SharedIdentity = Arc<OnceLock<(NodeId, Mutex<[u8; 32]>, Arc<Trust>)>>;
 
 #[derive(Clone, Default)]
@@ -211,7 +211,7 @@ impl Transport for SimTransport {
         self.net.connect(endpoint, *local_node, to, Some((*local_node, certificate)), Some(lane)).await
     }
 
-    async fn knock(&self, address: &str, _authority: [u8; 32]) -> io::Result<DuplexStream> {
+    async fn dial_bootstrap(&self, address: &str, _authority: [u8; 32]) -> io::Result<DuplexStream> {
         let endpoint = self.net.endpoint(address)?;
         let to = endpoint.identity.get().ok_or(io::ErrorKind::ConnectionRefused)?.0;
         self.net.connect(endpoint, ANONYMOUS, to, None, None).await
@@ -227,7 +227,7 @@ impl Transport for SimTransport {
         self.backlog.lock().await.recv().await.ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
-    fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
+    fn set_identity(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
         let fingerprint = Mutex::new(credentials.fingerprint());
         self.identity.set((node, fingerprint, trust)).map_err(|_| io::Error::other("the transport already has an identity"))
     }

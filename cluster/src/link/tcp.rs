@@ -78,7 +78,7 @@ impl Transport for TcpTransport {
         Ok(stream.into())
     }
 
-    async fn knock(&self, address: &str, authority: [u8; 32]) -> io::Result<Self::Stream> {
+    async fn dial_bootstrap(&self, address: &str, authority: [u8; 32]) -> io::Result<Self::Stream> {
         let stream = connect(address).await?;
         let any_node = ServerName::try_from("hubbub.internal").map_err(io::Error::other)?;
         Ok(TlsConnector::from(tls::bootstrap_client(authority)?).connect(any_node, stream).await.map_err(tls::explain_error)?.into())
@@ -95,7 +95,7 @@ impl Transport for TcpTransport {
         Ok(TcpIncoming { stream: Some(stream), client_hello: None, identity: self.identity()? })
     }
 
-    fn appear(&self, _node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
+    fn set_identity(&self, _node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
         self.set_identity(credentials, trust)
     }
 
@@ -115,7 +115,7 @@ impl Incoming for TcpIncoming {
         }
         let (accepted, _) = self.client_hello.as_ref().ok_or(io::ErrorKind::NotConnected)?;
         let is_cluster_lane = accepted.client_hello().alpn().is_some_and(|mut names| names.any(|name| name == CLUSTER_ALPN));
-        Ok(is_cluster_lane.then_some(Lane::Group))
+        Ok(is_cluster_lane.then_some(Lane::Cluster))
     }
 
     async fn open(mut self) -> io::Result<(Option<NodeId>, Self::Stream)> {

@@ -64,7 +64,7 @@ impl Tls {
 
     pub fn client(&self, lane: Lane) -> Arc<ClientConfig> {
         match lane {
-            Lane::Group => self.cluster.clone(),
+            Lane::Cluster => self.cluster.clone(),
             Lane::Chat => self.chat.clone(),
         }
     }

@@ -18,7 +18,7 @@ pub trait Transport: Send + Sync + 'static {
     fn dial(&self, to: NodeId, address: &str, lane: Lane) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
     /// Opens an anonymous bootstrap connection to any node at `address` whose CA certificate has the SHA-256 `authority`.
-    fn knock(&self, address: &str, authority: [u8; 32]) -> impl Future<Output = io::Result<Self::Stream>> + Send;
+    fn dial_bootstrap(&self, address: &str, authority: [u8; 32]) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
     /// Resolves one `host:port` to all of its addresses, each again as `host:port` (DNS, RFC 1035).
     fn resolve(&self, name: &str) -> impl Future<Output = io::Result<Vec<String>>> + Send;
@@ -26,8 +26,8 @@ pub trait Transport: Send + Sync + 'static {
     /// Returns the next incoming connection without waiting for it to authenticate.
     fn accept(&self) -> impl Future<Output = io::Result<Self::Incoming>> + Send;
 
-    /// Sets this node's identity and trust check. Until then the transport can neither dial nor accept, but `knock` works.
-    fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()>;
+    /// Sets this node's identity and trust check. Until then the transport can neither dial nor accept, but `dial_bootstrap` works.
+    fn set_identity(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()>;
 
     /// Uses these credentials for new connections. Open connections are unaffected.
     fn replace(&self, credentials: &Credentials) -> io::Result<()>;

@@ -61,18 +61,14 @@ impl JoinRequest {
 #[serde(rename_all = "snake_case")]
 pub(super) enum BootstrapResponse {
     /// Certificates and keys are PEM. The CA key is included so that the new node can admit others.
-    Welcome {
-        node: NodeId,
-        cluster: u128,
-        certificate: String,
-        authority: String,
-        authority_key: String,
-    },
+    Welcome { node: NodeId, cluster: u128, certificate: String, authority: String, authority_key: String },
     Refused {
-        why: String,
+        #[serde(rename = "why")]
+        reason: String,
     },
     /// The response to a [`MembershipQuery`].
-    Stands(MembershipResponse),
+    #[serde(rename = "stands")]
+    Membership(MembershipResponse),
 }
 
 /// Joins through the first member that admits this node. The received credentials are durable when this returns.
@@ -94,14 +90,14 @@ pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, 
             }
         };
         match decode(&response)? {
-            BootstrapResponse::Refused { why } => {
-                refusals.push(why);
+            BootstrapResponse::Refused { reason } => {
+                refusals.push(reason);
                 if !std::mem::replace(&mut has_issuer, true) {
                     addresses.push_back(token.address.clone());
                 }
             }
-            BootstrapResponse::Stands(_) => {
-                return Err(Error::NotLetIn("incompatible node version; run the same release on both nodes".into()));
+            BootstrapResponse::Membership(_) => {
+                return Err(Error::JoinRefused("incompatible node version; run the same release on both nodes".into()));
             }
             BootstrapResponse::Welcome { node, cluster, certificate, authority, authority_key } => {
                 files.save_node_credentials(&certificate, &certificate_request.key_pem())?;
@@ -113,13 +109,13 @@ pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, 
     }
     // A member that knows the token has the more useful reason. Released members send only its text.
     let unknown_token = Refusal::NotInvited.to_string();
-    if let Some(why) = refusals.into_iter().min_by_key(|why| why.contains(&unknown_token)) {
-        return Err(Error::NotLetIn(why));
+    if let Some(reason) = refusals.into_iter().min_by_key(|reason| reason.contains(&unknown_token)) {
+        return Err(Error::JoinRefused(reason));
     }
     if errors.is_empty() {
         errors.push(format!("{} is this node's own address", names.join(", ")));
     }
-    Err(Error::NobodyThere(errors.join("; ")))
+    Err(Error::NoSeedReachable(errors.join("; ")))
 }
 
 /// Resolves the names to distinct addresses other than `own_address`. Resolution failures are appended to `errors`.
@@ -145,17 +141,17 @@ pub struct ClusterLaneHandler {
 }
 
 impl LinkHandler for ClusterLaneHandler {
-    fn arrived(&self, from: SenderInfo) {
-        self.membership.arrived(from);
+    fn on_connected(&self, from: SenderInfo) {
+        self.membership.on_connected(from);
     }
-    fn said(&self, message: ReceivedMessage) {
-        self.membership.said(message);
+    fn on_message(&self, message: ReceivedMessage) {
+        self.membership.on_message(message);
     }
-    fn asked(&self, request: ReceivedRequest) {
-        self.membership.asked(request);
+    fn on_request(&self, request: ReceivedRequest) {
+        self.membership.on_request(request);
     }
-    fn gone(&self, from: SenderInfo) {
-        self.membership.gone(from);
+    fn on_disconnected(&self, from: SenderInfo) {
+        self.membership.on_disconnected(from);
     }
     fn runtime(&self, lane: Lane) -> Option<Handle> {
         self.membership.runtime(lane)
@@ -163,7 +159,7 @@ impl LinkHandler for ClusterLaneHandler {
     fn quiet_links(&self) -> QuietLinks {
         self.membership.quiet_links()
     }
-    fn knocked(&self, BootstrapRequest { body, answer }: BootstrapRequest) {
+    fn knocked(&self, BootstrapRequest { body, response: answer }: BootstrapRequest) {
         let membership = self.membership.clone();
         let files = self.files.clone();
         let lifetime = self.certificate_lifetime;
@@ -171,7 +167,7 @@ impl LinkHandler for ClusterLaneHandler {
             let refused = |error: Error| BootstrapResponse::Refused { why: error.to_string() };
             let response = match (JoinRequest::from_bytes(&body), MembershipQuery::from_bytes(&body)) {
                 (Ok(join_request), _) => admit(&membership, &files, join_request, lifetime).await.unwrap_or_else(refused),
-                (_, Ok(query)) => query.respond(&membership).map_or_else(wrong_cluster, BootstrapResponse::Stands),
+                (_, Ok(query)) => query.respond(&membership).map_or_else(wrong_cluster, BootstrapResponse::Membership),
                 _ => BootstrapResponse::Refused { why: "incompatible node version; run the same release on both nodes".into() },
             };
             let _ = answer.send(encode(&response).into());

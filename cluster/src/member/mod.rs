@@ -53,20 +53,20 @@ pub struct Config {
     /// The slot count, used only if this node founds the cluster.
     pub slots: u16,
     /// The highest grant that this node's store has seen.
-    pub above: u64,
+    pub highest_grant: u64,
     /// The join token, used only if the directory has no identity yet. With `None` the node founds a cluster.
     pub join: Option<Token>,
     /// The `host:port` of cluster nodes, or DNS names that resolve to them. A joining node uses them instead of the token's address, and a
     /// node that has lost contact looks for the others there.
     pub seeds: Vec<String>,
     /// The lifetime of this node's certificate and of those that it issues.
-    pub certificates_last: Duration,
+    pub certificate_lifetime: Duration,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(transparent)]
-    Group(#[from] membership::Error),
+    Membership(#[from] membership::Error),
     #[error(transparent)]
     Authority(#[from] AuthorityError),
     #[error(transparent)]
@@ -82,9 +82,9 @@ pub enum Error {
     #[error("other nodes cannot connect to {0}; set cluster.advertise to this machine's host and port")]
     NoAddress(SocketAddr),
     #[error("the cluster rejected the join request: {0}")]
-    NotLetIn(String),
+    JoinRefused(String),
     #[error("cannot reach any cluster node to join ({0}); check that cluster.join or the join token names a running, reachable node")]
-    NobodyThere(String),
+    NoSeedReachable(String),
     #[error("the join token belongs to a different cluster than the node that responded; create a new token")]
     OtherAuthority,
     #[error("this node does not listen for cluster traffic; set cluster.listen and restart it before creating a token")]

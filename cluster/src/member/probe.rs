@@ -147,10 +147,10 @@ impl<T: Transport> MembershipProber<T> {
             if Instant::now() >= deadline {
                 let node = self.membership.node().0;
                 let dir = self.files.dir().display();
-                let why = format!(
+                let reason = format!(
                     "node {node} is already running, so {dir} is a copy of its directory; use an empty data directory to join as a new node"
                 );
-                return Err(std::io::Error::other(why).into());
+                return Err(std::io::Error::other(reason).into());
             }
             sleep(START_RETRY_DELAY).await;
         }
@@ -213,7 +213,7 @@ impl<T: Transport> MembershipProber<T> {
         }
         while let Some(result) = responses.join_next().await {
             let Ok((Ok(response), address)) = result else { continue };
-            let Ok(BootstrapResponse::Stands(response)) = decode(&response) else { continue };
+            let Ok(BootstrapResponse::Membership(response)) = decode(&response) else { continue };
             if response.us != identity.node {
                 self.membership.on_node_discovered(response.us, address);
             }

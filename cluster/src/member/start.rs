@@ -104,14 +104,14 @@ impl Member {
         if files.is_removed() {
             return Err(Error::Removed(config.folder));
         }
-        let lifetime = config.certificates_last;
+        let lifetime = config.certificate_lifetime;
         let thread_transport = transport.clone();
         let thread_config = config.clone();
         let thread_files = files.clone();
         let started = Membership::start_on_thread(move || start_membership(thread_transport, thread_config, thread_files)).await;
         let (membership, (spec, prober)) = started?;
         let handler = ClusterLaneHandler { membership: membership.clone(), files: files.clone(), certificate_lifetime: lifetime };
-        let lanes = Arc::new(Lanes { group: Arc::new(handler), chat });
+        let lanes = Arc::new(Lanes { cluster: Arc::new(handler), chat });
         let local_node = membership.node();
         let dialler = transport.clone();
         let listener = Listener::listen(transport, local_node, Limits::default(), lanes);
@@ -131,7 +131,9 @@ impl Member {
         };
         // The cluster may reject the activation before the prober has detected the removal.
         let active = active.map_err(|error| match error {
-            Error::Group(membership::Error::Refused(Refusal::NoNode(node))) if node == local_node => Error::Removed(files.dir().to_owned()),
+            Error::Membership(membership::Error::Refused(Refusal::NoNode(node))) if node == local_node => {
+                Error::Removed(files.dir().to_owned())
+            }
             other => other,
         });
         let required_level = match active {
@@ -178,21 +180,23 @@ async fn start_membership<T: Transport>(
     let is_founding = storage.identity().is_none() && config.join.is_none();
     let identity = match storage.identity() {
         Some(identity) => identity,
-        None => match acquire_identity(&*transport, &files, config.join.as_ref(), &config.seeds, &spec, config.certificates_last).await {
-            Ok(identity) => {
-                storage.save_identity(identity).await?;
-                identity
+        None => {
+            match acquire_identity(&*transport, &files, config.join.as_ref(), &config.seeds, &spec, config.certificate_lifetime).await {
+                Ok(identity) => {
+                    storage.save_identity(identity).await?;
+                    identity
+                }
+                Err(error) => {
+                    storage.close().await;
+                    return Err(error);
+                }
             }
-            Err(error) => {
-                storage.close().await;
-                return Err(error);
-            }
-        },
+        }
     };
-    let credentials = renew::startup_credentials(&files, identity.node, config.certificates_last)?;
+    let credentials = renew::startup_credentials(&files, identity.node, config.certificate_lifetime)?;
     spec.fingerprint = credentials.fingerprint();
-    let mesh = Arc::new(Mesh::new(transport.clone(), identity.node, Lane::Group, Limits::default(), Arc::new(())));
-    let membership_config = membership::Config { spec: spec.clone(), above: config.above, slots: config.slots };
+    let mesh = Arc::new(Mesh::new(transport.clone(), identity.node, Lane::Cluster, Limits::default(), Arc::new(())));
+    let membership_config = membership::Config { spec: spec.clone(), highest_grant: config.highest_grant, slots: config.slots };
     let membership = Membership::start(storage, membership_config, mesh).await?;
     let prober = MembershipProber {
         transport: transport.clone(),
@@ -206,7 +210,7 @@ async fn start_membership<T: Transport>(
         membership.stop().await;
         return Err(error);
     }
-    transport.appear(identity.node, &credentials, join::trust(membership.watch()))?;
+    transport.set_identity(identity.node, &credentials, join::trust(membership.watch()))?;
     Ok((membership, (spec, prober)))
 }
 

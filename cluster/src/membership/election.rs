@@ -24,7 +24,7 @@ const CHECK_INTERVAL_MS: u64 = 50;
 /// The timeout is halved after this long without a needless election.
 const DECAY_INTERVAL_MS: u64 = 30_000;
 /// How long a node that was just down leaves the election to others.
-const DEFERENCE_MS: u64 = 3_000;
+const ELECTION_HOLDOFF_MS: u64 = 3_000;
 
 /// A node ID and an incarnation.
 type Process = (NodeId, u64);
@@ -45,7 +45,7 @@ pub struct ElectionBackoff {
     timer_start_ms: u64,
     leader_contact_ms: u64,
     /// There is no leader and a candidate had a shorter log, so this node, or another with a complete log, must stand.
-    should_stand_early: bool,
+    should_campaign_early: bool,
     pauses: PauseDetector<CHECK_GAP_MAX_MS>,
     stable_since_ms: u64,
 }
@@ -62,19 +62,19 @@ impl ElectionBackoff {
             failed_elections: 0,
             timer_start_ms,
             leader_contact_ms: now_ms,
-            should_stand_early: false,
+            should_campaign_early: false,
             pauses: PauseDetector::new(now_ms),
             stable_since_ms: now_ms,
         }
     }
 
     pub fn on_leader_contact(&mut self, now_ms: u64) {
-        (self.timer_start_ms, self.leader_contact_ms, self.should_stand_early) = (now_ms, now_ms, false);
+        (self.timer_start_ms, self.leader_contact_ms, self.should_campaign_early) = (now_ms, now_ms, false);
     }
 
     /// Records that this node rejected a candidate whose log is behind its own.
     pub fn on_stale_candidate(&mut self, now_ms: u64) {
-        self.should_stand_early = now_ms - self.leader_contact_ms >= self.wait_ms;
+        self.should_campaign_early = now_ms - self.leader_contact_ms >= self.wait_ms;
     }
 
     pub fn on_heartbeat(&mut self, process: Process, now_ms: u64) {
@@ -86,7 +86,7 @@ impl ElectionBackoff {
 
     /// Whether the other voters have shown that they cannot win without this node as the candidate.
     fn is_needed(&self, now_ms: u64) -> bool {
-        self.should_stand_early || now_ms - self.leader_contact_ms >= DEFERENCE_MS + self.wait_ms
+        self.should_campaign_early || now_ms - self.leader_contact_ms >= ELECTION_HOLDOFF_MS + self.wait_ms
     }
 
     pub fn is_raised(&self) -> bool {
@@ -119,7 +119,7 @@ impl ElectionBackoff {
             self.stable_since_ms = now_ms;
         }
         let jitter_ms = ((self.wait_ms - WAIT_MIN_MS) as f64 * self.jitter) as u64;
-        now_ms - self.timer_start_ms.min(now_ms) >= if self.should_stand_early { WAIT_MIN_MS } else { self.wait_ms + jitter_ms }
+        now_ms - self.timer_start_ms.min(now_ms) >= if self.should_campaign_early { WAIT_MIN_MS } else { self.wait_ms + jitter_ms }
     }
 }
 

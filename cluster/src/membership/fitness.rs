@@ -88,8 +88,8 @@ impl Fitness {
         self.core.lock().judge.on_heartbeat(node, incarnation, report, self.now_ms());
     }
 
-    pub fn has_heard(&self, node: NodeId, within_ms: u64) -> bool {
-        self.core.lock().judge.has_heard(node, within_ms, self.now_ms())
+    pub fn has_heartbeat(&self, node: NodeId, timeout_ms: u64) -> bool {
+        self.core.lock().judge.has_heartbeat(node, timeout_ms, self.now_ms())
     }
 
     pub fn on_state(&self, state: &State) {

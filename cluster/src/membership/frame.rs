@@ -15,7 +15,8 @@ use crate::state::{Command, Outcome};
 pub struct Request {
     pub cluster: u128,
     pub to: NodeId,
-    pub ask: RequestBody,
+    #[serde(rename = "ask")]
+    pub body: RequestBody,
     /// Set by a leader: the time since a majority of voters last acknowledged it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum_ago_ms: Option<u64>,
@@ -70,9 +71,11 @@ pub enum Response {
         is_silent: bool,
     },
     /// This node cannot take the proposal. Contains the leader, if it is known.
-    Elsewhere(Option<NodeId>),
+    #[serde(rename = "elsewhere")]
+    NotLeader(Option<NodeId>),
     /// The request was for another node or cluster, or could not be decoded.
-    Stranger,
+    #[serde(rename = "stranger")]
+    WrongRecipient,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -15,11 +15,11 @@ use crate::state::{Command, Outcome, Refusal};
 
 impl LinkHandler for Membership {
     /// Dials back at once, so that the leader reaches a starting node before that node stands for election.
-    fn arrived(&self, from: SenderInfo) {
+    fn on_connected(&self, from: SenderInfo) {
         self.inner.detector.lock().on_connected(from.node);
         self.inner.mesh.redial_now(from.node);
     }
-    fn gone(&self, from: SenderInfo) {
+    fn on_disconnected(&self, from: SenderInfo) {
         self.inner.detector.lock().on_disconnected(from.node, self.now_ms());
     }
     fn quiet_links(&self) -> QuietLinks {
@@ -31,7 +31,7 @@ impl LinkHandler for Membership {
     }
 
     /// Every message on this lane is a heartbeat.
-    fn said(&self, message: ReceivedMessage) {
+    fn on_message(&self, message: ReceivedMessage) {
         if let Ok(heartbeat) = decode::<Heartbeat>(&message.body)
             && heartbeat.cluster == self.inner.identity.cluster
             && heartbeat.node == message.from.node
@@ -43,12 +43,12 @@ impl LinkHandler for Membership {
     }
 
     /// Runs on the membership thread. Requests may be reordered there, which Raft tolerates.
-    fn asked(&self, received: ReceivedRequest) {
+    fn on_request(&self, received: ReceivedRequest) {
         let membership = self.clone();
         self.inner.runtime.spawn(async move {
             let response = match decode::<Request>(&received.body) {
                 Ok(request) if membership.is_for_this_node(&request) => membership.handle_request(request).await,
-                _ => Response::Stranger,
+                _ => Response::WrongRecipient,
             };
             received.respond(Ok(encode(&response).into()), membership.state().version);
         });
@@ -60,7 +60,7 @@ impl Membership {
         request.cluster == self.inner.identity.cluster && request.to == self.node()
     }
 
-    async fn handle_request(&self, Request { ask: body, quorum_ago_ms, silence_ms, notice, .. }: Request) -> Response {
+    async fn handle_request(&self, Request { body, quorum_ago_ms, silence_ms, notice, .. }: Request) -> Response {
         let raft = &self.inner.raft;
         match body {
             RequestBody::Append(request) => {
@@ -104,7 +104,7 @@ impl Membership {
     pub(super) async fn write_local(&self, command: Command) -> Response {
         // Without a quorum, retried proposals would pile up in the log and never complete.
         if self.is_leader() && self.no_quorum_since().is_some() {
-            return Response::Elsewhere(None);
+            return Response::NotLeader(None);
         }
         // The store normally rejects an outdated node with a clear error, but not before the feature level has risen.
         // The check cannot be in the state machine, because older releases must compute the same state. It responds `Stale`, because
@@ -124,14 +124,14 @@ impl Membership {
             && self.is_leader()
             && self.defer_removal(*node)
         {
-            return Response::Elsewhere(None);
+            return Response::NotLeader(None);
         }
         match self.inner.raft.client_write(command).await {
             Ok(response) => Response::Proposed(response.data),
-            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => Response::Elsewhere(forward.leader_id.map(NodeId)),
+            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => Response::NotLeader(forward.leader_id.map(NodeId)),
             Err(error) => {
                 tracing::warn!(%error, "failed to write a Raft entry");
-                Response::Elsewhere(None)
+                Response::NotLeader(None)
             }
         }
     }

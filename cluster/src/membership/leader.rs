@@ -31,7 +31,7 @@ impl Membership {
         let mut balanced_version = None;
         let mut is_plan_urgent = false;
         // Witnesses are asked in tasks, because the detector would take a wait in this loop for a pause.
-        let mut inquiries = JoinSet::<(Suspect, bool)>::new();
+        let mut queries = JoinSet::<(Suspect, bool)>::new();
         let mut asked_about = BTreeSet::new();
         loop {
             let mut answers = Vec::new();
@@ -39,10 +39,10 @@ impl Membership {
             if !std::mem::take(&mut is_plan_urgent) {
                 tokio::select! {
                     () = ticks.tick() => is_tick = true,
-                    Some(Ok(answer)) = inquiries.join_next() => answers.push(answer),
+                    Some(Ok(answer)) = queries.join_next() => answers.push(answer),
                 }
             }
-            answers.extend(std::iter::from_fn(|| inquiries.try_join_next()).flatten());
+            answers.extend(std::iter::from_fn(|| queries.try_join_next()).flatten());
             asked_about.retain(|node| answers.iter().all(|(suspect, _)| suspect.node != *node));
             let state = self.state();
             self.inner.detector.lock().allow_quiet(&self.inner.quiet.learners.lock(), self.now_ms());
@@ -52,7 +52,7 @@ impl Membership {
             }
             for suspect in suspects.iter().copied().filter(|suspect| is_tick && asked_about.insert(suspect.node)) {
                 let confirmation = self.clone().confirm_silence(suspect.node);
-                inquiries.spawn(async move { (suspect, confirmation.await) });
+                queries.spawn(async move { (suspect, confirmation.await) });
             }
             let confirmed = suspects.iter().filter(|suspect| answers.contains(&(**suspect, true)));
             let mut entries: Vec<_> =

@@ -223,7 +223,7 @@ impl Membership {
 
     /// Sets the maximum number of moves in flight. 0 pauses moves.
     pub async fn set_moves_in_flight(&self, moves_in_flight: u16) -> Result<(), Error> {
-        self.commit(Command::Pace { moves_in_flight }).await
+        self.commit(Command::SetMoveLimit { moves_in_flight }).await
     }
 
     /// Requests a grant above the store's `epoch` for a local slot. Returns `false` if the slot has moved or already has such a grant.
@@ -233,7 +233,7 @@ impl Membership {
         if state.slot(slot).is_none_or(|placement| placement.owner != self.node() || placement.grant > above) {
             return Ok(false);
         }
-        match self.commit(Command::Raise { slot, owner: self.node(), above }).await {
+        match self.commit(Command::RaiseGrant { slot, owner: self.node(), above }).await {
             Ok(()) => Ok(true),
             Err(Error::Refused(Refusal::Stale)) => Ok(false),
             Err(error) => Err(error),

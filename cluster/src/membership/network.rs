@@ -74,7 +74,7 @@ struct SentAppend {
 
 impl SentAppend {
     /// Whether `next` would tell a quiet learner nothing new, and is not due yet. A learner's responses do not count towards a quorum.
-    fn stands_for(&self, next: &Self) -> bool {
+    fn makes_redundant(&self, next: &Self) -> bool {
         let is_repeat = next.key.last.is_none() && self.key == next.key && self.commit == next.commit;
         is_repeat && self.is_quiet && next.is_quiet && next.at - self.at < QUIET_APPEND_INTERVAL
     }
@@ -112,7 +112,7 @@ impl Client {
         let quorum_ago_ms = is_leader.then(|| quorum.age_ms());
         let silence_ms = is_leader.then(|| detector.lock().timeout_ms());
         let notice = is_leader.then(|| Notice { is_quiet: self.is_quiet(), ..fitness.notice_for(self.to) });
-        let request = Request { cluster: *cluster, to: self.to, ask: body, quorum_ago_ms, silence_ms, notice };
+        let request = Request { cluster: *cluster, to: self.to, body, quorum_ago_ms, silence_ms, notice };
         mesh.request(self.to, encode(&request).into(), timeout)
     }
 
@@ -122,11 +122,11 @@ impl Client {
 
     async fn append(&mut self, request: AppendEntriesRequest<TypeConfig>) -> Result<Response, Failure<openraft::error::Infallible>> {
         if self.network.is_resigning.load(Ordering::Relaxed) {
-            return Err(Unreachable::new(&CallError::Away).into());
+            return Err(Unreachable::new(&CallError::Unreachable).into());
         }
         let sent =
             SentAppend { key: AppendKey::of(&request), commit: request.leader_commit, is_quiet: self.is_quiet(), at: Instant::now() };
-        if self.acknowledged.as_ref().is_some_and(|last| last.stands_for(&sent)) {
+        if self.acknowledged.as_ref().is_some_and(|last| last.makes_redundant(&sent)) {
             return Ok(Response::Append(Ok(AppendEntriesResponse::Success)));
         }
         self.acknowledged = None;
@@ -134,7 +134,7 @@ impl Client {
             self.pending = Some(PendingAppend { sent, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });
         }
         let pending = self.pending.as_mut().expect("a pending append was just set");
-        let response = (&mut pending.response).await.unwrap_or(Err(CallError::Away));
+        let response = (&mut pending.response).await.unwrap_or(Err(CallError::Unreachable));
         let answered = self.pending.take().map(|pending| pending.sent);
         let response = decode_response(std::future::ready(response)).await;
         if matches!(response, Ok(Response::Append(Ok(AppendEntriesResponse::Success)))) {
@@ -154,7 +154,7 @@ async fn decode_response<E: std::error::Error + 'static>(
     match response.await {
         Ok(response) => decode(&response).map_err(|error| NetworkError::new(&error).into()),
         // `Unreachable` makes openraft back off, which is harmless without a connection.
-        Err(error @ CallError::Away) => Err(Unreachable::new(&error).into()),
+        Err(error @ CallError::Unreachable) => Err(Unreachable::new(&error).into()),
         Err(error) => Err(NetworkError::new(&error).into()),
     }
 }

@@ -72,7 +72,7 @@ impl Membership {
 
     /// Whether another node also finds the suspect silent. A witness whose connection to it has closed confirms that at once.
     pub(super) async fn confirm_silence(self, suspect: NodeId) -> bool {
-        let is_heard = |node: NodeId| self.inner.fitness.has_heard(node, WITNESS_WAIT_MS);
+        let is_heard = |node: NodeId| self.inner.fitness.has_heartbeat(node, WITNESS_WAIT_MS);
         let up: Vec<_> = self.peers_in_turn(&self.state()).filter(|node| *node != suspect).collect();
         let mut witnesses = self.inner.mesh.connected_nodes();
         witnesses.retain(|node| *node != suspect);
@@ -87,7 +87,7 @@ impl Membership {
         let mut answers = JoinSet::new();
         for witness in witnesses.into_iter().take(WITNESSES) {
             let membership = self.clone();
-            answers.spawn(async move { membership.ask_node(witness, RequestBody::Witness(suspect)).await });
+            answers.spawn(async move { membership.request_node(witness, RequestBody::Witness(suspect)).await });
         }
         while let Some(Ok(answer)) = answers.join_next().await {
             if let Some(Response::Witnessed { is_silent }) = answer {

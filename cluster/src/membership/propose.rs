@@ -40,7 +40,7 @@ impl Membership {
     async fn write_via_leader(&self, command: &Command) -> Option<Outcome> {
         match self.write_local(command.clone()).await {
             Response::Proposed(outcome) => return Some(outcome),
-            Response::Elsewhere(Some(node)) if node != self.node() => {
+            Response::NotLeader(Some(node)) if node != self.node() => {
                 if let Some(Response::Proposed(outcome)) = self.write_remote(node, command).await {
                     return Some(outcome);
                 }
@@ -51,7 +51,7 @@ impl Membership {
         for node in self.other_voters() {
             let leader = match self.write_remote(node, command).await {
                 Some(Response::Proposed(outcome)) => return Some(outcome),
-                Some(Response::Elsewhere(Some(leader))) if leader != self.node() => leader,
+                Some(Response::NotLeader(Some(leader))) if leader != self.node() => leader,
                 _ => continue,
             };
             if let Some(Response::Proposed(outcome)) = self.write_remote(leader, command).await {
@@ -62,12 +62,12 @@ impl Membership {
     }
 
     async fn write_remote(&self, node: NodeId, command: &Command) -> Option<Response> {
-        self.ask_node(node, RequestBody::Propose(command.clone())).await
+        self.request_node(node, RequestBody::Propose(command.clone())).await
     }
 
     /// Returns `None` if there is no decodable response.
-    pub(super) async fn ask_node(&self, node: NodeId, ask: RequestBody) -> Option<Response> {
-        let request = Request { cluster: self.inner.identity.cluster, to: node, ask, quorum_ago_ms: None, silence_ms: None, notice: None };
+    pub(super) async fn request_node(&self, node: NodeId, body: RequestBody) -> Option<Response> {
+        let request = Request { cluster: self.inner.identity.cluster, to: node, body, quorum_ago_ms: None, silence_ms: None, notice: None };
         let response = self.inner.mesh.request(node, encode(&request).into(), ATTEMPT_TIMEOUT).await.ok()?;
         decode(&response).ok()
     }

@@ -121,7 +121,7 @@ impl Membership {
             // Only its links can tell a node without quorum and store that it is alone.
             let may_be_alone = self.no_quorum_since().is_some() && !self.inner.fitness.reaches_store();
             if may_be_alone && (is_new_round || !was_possibly_alone) {
-                up_nodes(&self.state()).for_each(|node| self.inner.mesh.quiet_links().probe(node, Lane::Group));
+                up_nodes(&self.state()).for_each(|node| self.inner.mesh.quiet_links().probe(node, Lane::Cluster));
             }
             was_possibly_alone = may_be_alone;
         }
@@ -137,7 +137,7 @@ impl Membership {
     fn probe_in_turn(&self, round: u64) {
         let peers: Vec<_> = self.peers_in_turn(&self.state()).collect();
         if let Some(index) = round.checked_rem(peers.len() as u64) {
-            for lane in [Lane::Group, Lane::Chat] {
+            for lane in [Lane::Cluster, Lane::Chat] {
                 self.inner.mesh.quiet_links().probe(peers[index as usize], lane);
             }
         }

@@ -38,7 +38,7 @@ pub struct RaftStorage {
 pub struct Config {
     pub spec: Spec,
     /// The highest grant that this node's store has seen. All later grants are higher.
-    pub above: u64,
+    pub highest_grant: u64,
     /// The slot count, used only if this node founds the cluster.
     pub slots: u16,
 }
@@ -107,7 +107,7 @@ impl Membership {
         let inner = super::Inner {
             identity,
             spec: Mutex::new(config.spec),
-            grant_floor: config.above,
+            grant_floor: config.highest_grant,
             raft,
             state,
             mesh,
@@ -162,7 +162,8 @@ impl Membership {
         }
         // This is the only voter, so it need not wait for the election timeout.
         raft.trigger().elect().await.map_err(|error| stopped(&error))?;
-        let command = Command::Found { cluster: self.inner.identity.cluster, node: FOUNDER, spec, slots, above: self.inner.grant_floor };
+        let command =
+            Command::Bootstrap { cluster: self.inner.identity.cluster, node: FOUNDER, spec, slots, above: self.inner.grant_floor };
         match self.propose(command).await? {
             Outcome::Active { incarnation } => {
                 self.inner.incarnation.store(incarnation, std::sync::atomic::Ordering::Release);

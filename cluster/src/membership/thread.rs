@@ -39,7 +39,7 @@ impl Membership {
                 }
             });
         };
-        let stopped = |why: String| Error::Stopped(why);
+        let stopped = |reason: String| Error::Stopped(reason);
         thread::Builder::new().name("cluster".into()).spawn(body).map_err(|error| stopped(error.to_string()))?;
         result_rx.await.unwrap_or_else(|_| Err(stopped("the membership thread exited".into()).into()))
     }

@@ -66,7 +66,7 @@ fn describe_error(error: &DatabaseError) -> String {
 impl Disk {
     /// Creates the file if it is missing. Fails if another process has it open.
     pub fn open(path: &Path) -> Result<(Self, Stored), Error> {
-        let open_error = |why: String| Error::Open { path: path.display().to_string(), why };
+        let open_error = |reason: String| Error::Open { path: path.display().to_string(), why: reason };
         if !path.exists() {
             Self::create(path).map_err(open_error)?;
         }

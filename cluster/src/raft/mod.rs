@@ -35,8 +35,8 @@ pub type StorageError = openraft::StorageError<u64>;
 /// The Raft file cannot be used or decoded.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("cannot open the Raft log {path}: {why}")]
-    Open { path: String, why: String },
+    #[error("cannot open the Raft log {path}: {reason}")]
+    Open { path: String, reason: String },
     #[error("cannot write the Raft log: {0}")]
     Write(String),
     #[error("the Raft log is damaged ({0}); move it away and rejoin as a new node")]

@@ -76,11 +76,11 @@ async fn run(disk: Arc<Disk>, mut requests: mpsc::Receiver<WriteRequest>) {
         let disk = disk.clone();
         let committed = tokio::task::spawn_blocking(move || disk.commit(&writes).map_err(|error| error.to_string())).await;
         let failure = committed.unwrap_or_else(|error| Err(error.to_string())).err();
-        if let Some(why) = &failure {
-            tracing::error!(%why, "cannot write the Raft log; this node leaves the cluster until it is restarted");
+        if let Some(reason) = &failure {
+            tracing::error!(%reason, "cannot write the Raft log; this node leaves the cluster until it is restarted");
         }
         for completion in completions {
-            let result = failure.as_ref().map_or(Ok(()), |why| Err(io::Error::other(why.clone())));
+            let result = failure.as_ref().map_or(Ok(()), |reason| Err(io::Error::other(reason.clone())));
             match completion {
                 Completion::Detached => {}
                 Completion::Reply(reply) => drop(reply.send(result)),

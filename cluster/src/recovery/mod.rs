@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use self::delay::{Delay, LATE_MS};
 use self::peers::{LatePeers, WaitingPeers};
 pub use self::window::Work;
-use self::window::{Late, Ticket, Window};
+use self::window::{Lag, Ticket, Window};
 use crate::NodeId;
 
 /// Applies while work is waiting or the runtime is late. It leaves more than `LATE_MS` of a CPU quota's usual period of 100 ms, so a
@@ -122,8 +122,8 @@ impl Recovery {
     }
 
     /// Records work from `node`, whose result it may await for `patience`. Work without a result still earns it the next report.
-    pub fn record_work_from(&self, node: NodeId, patience: Duration) {
-        let patience_ms = (patience.as_millis() as u64).max(REPORT_LIFETIME_MS);
+    pub fn record_work_from(&self, node: NodeId, timeout: Duration) {
+        let patience_ms = (timeout.as_millis() as u64).max(REPORT_LIFETIME_MS);
         self.waiting_peers.record(node, self.ms_at(Instant::now()) + patience_ms);
     }
 

@@ -52,7 +52,7 @@ impl Work {
 
 /// Who was late when the runtime's delay was sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Late {
+pub enum Lag {
     /// None, or too few to matter.
     FewPeers,
     ManyPeers,
@@ -79,7 +79,7 @@ struct Lane<T> {
 pub struct Window<T> {
     lanes: [Lane<T>; Work::ALL.len()],
     limit: usize,
-    late: Late,
+    late: Lag,
     last_ticket: u64,
 }
 
@@ -131,7 +131,7 @@ impl<T> Window<T> {
         None
     }
 
-    pub fn on_sample(&mut self, late: Late) {
+    pub fn on_sample(&mut self, late: Lag) {
         self.late = late;
         let used: usize = self.lanes.iter().map(|lane| lane.used).sum();
         // A limit that is not in use is no longer known to be safe.

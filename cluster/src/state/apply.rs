@@ -22,15 +22,17 @@ impl State {
     }
 
     fn try_apply(&mut self, index: u64, command: &Command) -> Applied {
-        if !self.is_founded() && !matches!(command, Command::Found { .. }) {
-            return Err(Refusal::NotFounded);
+        if !self.is_founded() && !matches!(command, Command::Bootstrap { .. }) {
+            return Err(Refusal::NotBootstrapped);
         }
         match command {
-            Command::Found { cluster, node, spec, slots, above } => self.found(index, (*cluster, *node), spec, *slots, *above),
+            Command::Bootstrap { cluster, node, spec, slots, highest_grant } => {
+                self.found(index, (*cluster, *node), spec, *slots, *highest_grant)
+            }
             Command::Join { spec } => self.join(NodeId(index), spec),
             Command::Invite { invite } => self.invite(*invite),
             Command::Admit { invite, spec } => self.admit(NodeId(index), *invite, spec),
-            Command::Activate { node, spec, above } => self.activate(index, *node, spec, *above),
+            Command::Activate { node, spec, above: highest_grant } => self.activate(index, *node, spec, *highest_grant),
             Command::Renew { node, fingerprint } => self.renew(*node, *fingerprint),
             Command::Drain { node } => self.drain(*node),
             Command::Down { node, incarnation } => self.down(*node, *incarnation),
@@ -39,12 +41,12 @@ impl State {
             Command::EndMove { slot, to } => self.end_move(index, *slot, *to),
             Command::BeginMoves { moves } => self.begin_moves(moves),
             Command::EndMoves { moves } => self.end_moves(index, moves),
-            Command::Pace { moves_in_flight } => {
+            Command::SetMoveLimit { moves_in_flight } => {
                 self.moves_in_flight = Some(*moves_in_flight);
                 Ok(Outcome::Done)
             }
             Command::Assign { from, slots } => self.assign(index, *from, slots),
-            Command::Raise { slot, owner, above } => self.raise(index, *slot, *owner, *above),
+            Command::RaiseGrant { slot, owner, highest_grant } => self.raise(index, *slot, *owner, *highest_grant),
         }
     }
 
@@ -59,7 +61,10 @@ impl State {
         let grant = self.next_grant(index, above)?;
         self.cluster = cluster;
         self.slots = vec![Placement::new(node, grant); usize::from(slots)];
-        self.nodes.insert(node, Node { spec: spec.clone(), status: Status::Active, incarnation: index, invite: None, before: None });
+        self.nodes.insert(
+            node,
+            Node { spec: spec.clone(), status: Status::Active, incarnation: index, invite: None, previous_fingerprint: None },
+        );
         Ok(Outcome::Active { incarnation: index })
     }
 
@@ -74,7 +79,8 @@ impl State {
             return Err(Refusal::Full);
         }
         superseded.iter().for_each(|id| drop(self.nodes.remove(id)));
-        self.nodes.insert(id, Node { spec: spec.clone(), status: Status::Joining, incarnation: 0, invite: None, before: None });
+        self.nodes
+            .insert(id, Node { spec: spec.clone(), status: Status::Joining, incarnation: 0, invite: None, previous_fingerprint: None });
         Ok(Outcome::Joined { node: id, cluster: self.cluster })
     }
 
@@ -102,8 +108,8 @@ impl State {
             return Err(Refusal::NoNode(id));
         }
         let grant = self.next_grant(index, above)?;
-        let before = self.previous_fingerprint(id, spec.fingerprint);
-        self.nodes.insert(id, Node { spec: spec.clone(), status: Status::Active, incarnation: index, invite: None, before });
+        let previous_fingerprint = self.previous_fingerprint(id, spec.fingerprint);
+        self.nodes.insert(id, Node { spec: spec.clone(), status: Status::Active, incarnation: index, invite: None, previous_fingerprint });
         self.slots.iter_mut().filter(|slot| slot.owner == id).for_each(|slot| (slot.grant, slot.from) = (grant, None));
         Ok(Outcome::Active { incarnation: index })
     }
@@ -111,14 +117,18 @@ impl State {
     fn renew(&mut self, id: NodeId, fingerprint: [u8; 32]) -> Applied {
         let before = self.previous_fingerprint(id, fingerprint);
         let node = self.nodes.get_mut(&id).ok_or(Refusal::NoNode(id))?;
-        (node.spec.fingerprint, node.before) = (fingerprint, before);
+        (node.spec.fingerprint, node.previous_fingerprint) = (fingerprint, before);
         Ok(Outcome::Done)
     }
 
     /// Repeating the current fingerprint leaves the previous one unchanged.
     fn previous_fingerprint(&self, id: NodeId, fingerprint: [u8; 32]) -> Option<[u8; 32]> {
         let node = self.nodes.get(&id)?;
-        if node.spec.fingerprint == fingerprint { node.before } else { Some(node.spec.fingerprint).filter(|recorded| *recorded != [0; 32]) }
+        if node.spec.fingerprint == fingerprint {
+            node.previous_fingerprint
+        } else {
+            Some(node.spec.fingerprint).filter(|recorded| *recorded != [0; 32])
+        }
     }
 
     fn drain(&mut self, id: NodeId) -> Applied {

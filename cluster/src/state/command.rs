@@ -34,7 +34,15 @@ impl Spec {
 #[serde(rename_all = "snake_case")]
 pub enum Command {
     /// Creates the cluster. The founding node gets every slot, under a grant higher than `above`.
-    Found { cluster: u128, node: NodeId, spec: Spec, slots: u16, above: u64 },
+    #[serde(rename = "found")]
+    Bootstrap {
+        cluster: u128,
+        node: NodeId,
+        spec: Spec,
+        slots: u16,
+        #[serde(rename = "above")]
+        highest_grant: u64,
+    },
     /// Adds a node, whose ID is the index of this entry, without an invitation. The server proposes `Admit` instead.
     Join { spec: Spec },
     /// Allows one join with the secret that has this SHA-256. Beyond [`INVITES_MAX`](super::INVITES_MAX), the oldest invitation is dropped.
@@ -61,11 +69,18 @@ pub enum Command {
     /// Completes moves, skipping those that are stale: each slot passes to its destination under a new grant. The old owner proposes it.
     EndMoves { moves: Vec<(SlotId, NodeId)> },
     /// Sets the maximum number of moves in flight; 0 pauses moves. Slots of down nodes are reassigned regardless.
-    Pace { moves_in_flight: u16 },
+    #[serde(rename = "pace")]
+    SetMoveLimit { moves_in_flight: u16 },
     /// Reassigns slots, under a new grant, from a node that is down and cannot hand them over.
     Assign { from: NodeId, slots: Vec<(SlotId, NodeId)> },
     /// Raises a slot's grant because the store holds a higher epoch, as after restoring or copying a store or rebuilding the cluster.
-    Raise { slot: SlotId, owner: NodeId, above: u64 },
+    #[serde(rename = "raise")]
+    RaiseGrant {
+        slot: SlotId,
+        owner: NodeId,
+        #[serde(rename = "above")]
+        highest_grant: u64,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,7 +97,8 @@ pub enum Outcome {
 #[serde(rename_all = "snake_case")]
 pub enum Refusal {
     #[error("no cluster exists yet; create one with `hubbub cluster init`")]
-    NotFounded,
+    #[serde(rename = "not_founded")]
+    NotBootstrapped,
     #[error("the token was already used or is from another cluster; create a new one with `hubbub cluster token`")]
     NotInvited,
     #[error("the cluster already exists; join it instead")]

@@ -58,8 +58,8 @@ pub struct Node {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invite: Option<[u8; 32]>,
     /// The SHA-256 of the certificate before the one in `spec`. The node presents it until the new one is known everywhere.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub before: Option<[u8; 32]>,
+    #[serde(rename = "before", default, skip_serializing_if = "Option::is_none")]
+    pub previous_fingerprint: Option<[u8; 32]>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,7 +110,7 @@ impl State {
         match self.nodes.get(&node) {
             Some(known) => {
                 let recorded = known.spec.fingerprint;
-                recorded == [0; 32] || recorded == fingerprint || known.before == Some(fingerprint)
+                recorded == [0; 32] || recorded == fingerprint || known.previous_fingerprint == Some(fingerprint)
             }
             None => node.0 > self.version,
         }

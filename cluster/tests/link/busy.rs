@@ -21,12 +21,12 @@ struct RuntimeHandler {
 }
 
 impl LinkHandler for RuntimeHandler {
-    fn arrived(&self, _: SenderInfo) {}
-    fn said(&self, message: ReceivedMessage) {
+    fn on_connected(&self, _: SenderInfo) {}
+    fn on_message(&self, message: ReceivedMessage) {
         drop(self.messages.send(message.body.clone()));
     }
-    fn asked(&self, _: ReceivedRequest) {}
-    fn gone(&self, _: SenderInfo) {}
+    fn on_request(&self, _: ReceivedRequest) {}
+    fn on_disconnected(&self, _: SenderInfo) {}
     fn runtime(&self, _: Lane) -> Option<Handle> {
         Some(self.runtime.clone())
     }
@@ -42,7 +42,7 @@ async fn cluster_lane_is_read_while_the_accepting_runtime_is_blocked() {
     let _listener = Listener::listen(b, B, lenient_limits(), Arc::new(RuntimeHandler { runtime: runtime.handle().clone(), messages }));
     let peer = {
         let _guard = runtime.enter();
-        Peer::dial(a, DialTarget { us: A, them: B, address, lane: Lane::Group }, lenient_limits())
+        Peer::dial(a, DialTarget { local_node: A, remote_node: B, address, lane: Lane::Cluster }, lenient_limits())
     };
     wait_until_up(&peer).await;
     peer.send(Bytes::from_static(b"alive")).unwrap();

@@ -77,7 +77,7 @@ pub async fn unanswered_request_fails<N: TestNet>() {
     drop(events.expect_request().await);
     assert_eq!(dropped.await, Err(CallError::Refused(Refusal::Gone)));
     let held = events.expect_request().await;
-    assert_eq!(late.await, Err(CallError::Late));
+    assert_eq!(late.await, Err(CallError::TimedOut));
     // A late response is ignored.
     held.respond(Ok(number(3)), 1);
     let next = peer.request(number(4), LONG_TIMEOUT);
@@ -88,8 +88,8 @@ pub async fn unanswered_request_fails<N: TestNet>() {
 pub async fn nothing_is_queued_while_disconnected<N: TestNet>() {
     let net = N::new().await;
     let peer = net.dial(Lane::Chat, lenient_limits());
-    assert_eq!(peer.send(number(1)), Err(SendError::Away));
-    assert_eq!(peer.request(number(1), LONG_TIMEOUT).await, Err(CallError::Away));
+    assert_eq!(peer.send(number(1)), Err(SendError::Unreachable));
+    assert_eq!(peer.request(number(1), LONG_TIMEOUT).await, Err(CallError::Unreachable));
     let (_listener, mut events) = net.listen(lenient_limits());
     wait_until_up(&peer).await;
     events.expect_connected().await;
@@ -140,7 +140,7 @@ pub async fn queue_overflow_resets_the_connection_and_notifies_both_ends<N: Test
         }
     };
     assert_eq!(error, SendError::Full);
-    assert_eq!(peer.send(number(1)), Err(SendError::Away), "no message may follow one that was rejected");
+    assert_eq!(peer.send(number(1)), Err(SendError::Unreachable), "no message may follow one that was rejected");
     loop {
         match events.next().await {
             LinkEvent::Message(message) => held.push(message),
@@ -182,9 +182,9 @@ pub async fn stalled_lane_does_not_block_the_other<N: TestNet>() {
     let body = Bytes::from(vec![1; WINDOW as usize]);
     (0..3).for_each(|_| chat.send(body.clone()).unwrap());
     let _held = events.expect_message().await;
-    let cluster = net.dial(Lane::Group, lenient_limits());
+    let cluster = net.dial(Lane::Cluster, lenient_limits());
     wait_until_up(&cluster).await;
-    assert_eq!(events.expect_connected().await.lane, Lane::Group);
+    assert_eq!(events.expect_connected().await.lane, Lane::Cluster);
     let response = cluster.request(number(1), LONG_TIMEOUT);
     events.expect_request().await.respond(Ok(number(2)), 1);
     assert_eq!(response.await, Ok(number(2)));

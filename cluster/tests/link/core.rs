@@ -4,10 +4,10 @@ use bytes::Bytes;
 use cluster::NodeId;
 use cluster::link::{CallError, Frame, FrameError, Hello, Inbound, InboundEvent, Lane, Limits, Outbound, Refusal, VersionRange, Welcome};
 
-const LIMITS: Limits = Limits { queue_bytes_max: 1_000, asks_max: 3, silence_ms: 3_000, window_bytes: 100 };
+const LIMITS: Limits = Limits { queue_bytes_max: 1_000, requests_max: 3, silence_ms: 3_000, window_bytes: 100 };
 
 fn hello(versions: VersionRange, node: u64) -> Hello {
-    Hello { speaks: versions, node: NodeId(node), lane: Lane::Chat, session: 1 }
+    Hello { versions, node: NodeId(node), lane: Lane::Chat, session: 1 }
 }
 
 fn take_all(core: &mut Outbound<u32>) -> Vec<Frame> {
@@ -42,11 +42,11 @@ fn expired_request_fails_and_is_never_sent() {
     let (mut core, mut completed) = (connected_outbound(), Vec::new());
     core.send(Bytes::from(vec![0; 100])).unwrap();
     core.request(Bytes::from_static(b"behind it"), 50, 7, 0).unwrap();
-    assert!(matches!(take_all(&mut core)[..], [Frame::Say { .. }]), "there is no credit for more");
+    assert!(matches!(take_all(&mut core)[..], [Frame::Message { .. }]), "there is no credit for more");
     core.tick(49, &mut completed);
     assert!(completed.is_empty());
     core.tick(50, &mut completed);
-    assert_eq!(completed, [(7, Err(CallError::Late))]);
+    assert_eq!(completed, [(7, Err(CallError::TimedOut))]);
     core.handle_frame(Frame::Credit { bytes: 100 }, 60).unwrap();
     assert_eq!(take_all(&mut core), []);
 }
@@ -79,7 +79,7 @@ fn connected_inbound() -> Inbound {
 }
 
 fn message(bytes: usize) -> Frame {
-    Frame::Say { table: 1, body: Bytes::from(vec![0; bytes]) }
+    Frame::Message { table: 1, body: Bytes::from(vec![0; bytes]) }
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn handshake_rejects_a_wrong_node_or_unsupported_version() {
         assert!(!core.take_frames(usize::MAX, &mut frames), "the connection should close");
         frames
     };
-    assert_eq!(rejection(hello(VersionRange::SUPPORTED, 3)), [Frame::Refused { why: Refusal::Stranger }]);
+    assert_eq!(rejection(hello(VersionRange::SUPPORTED, 3)), [Frame::Refused { why: Refusal::NotMember }]);
     let newer = VersionRange { oldest: VersionRange::SUPPORTED.newest + 1, newest: VersionRange::SUPPORTED.newest + 2 };
     assert_eq!(rejection(hello(newer, 1)), [Frame::Refused { why: Refusal::Version }]);
 }
@@ -120,7 +120,7 @@ fn handshake_rejects_a_wrong_node_or_unsupported_version() {
 #[test]
 fn unexpected_frames_close_the_connection() {
     let mut fresh = Inbound::new(NodeId(2), NodeId(1), 100, 1_000);
-    assert!(matches!(fresh.handle_frame(message(1)), Err(FrameError::OutOfPlace(_))), "a message before the handshake");
+    assert!(matches!(fresh.handle_frame(message(1)), Err(FrameError::Unexpected(_))), "a message before the handshake");
     let mut core = connected_inbound();
     assert!(core.handle_frame(Frame::Hello(hello(VersionRange::SUPPORTED, 1))).is_err(), "a second hello");
     assert!(core.handle_frame(Frame::Pong {}).is_err(), "an unsolicited pong");

@@ -33,16 +33,16 @@ impl RecordingHandler {
 }
 
 impl LinkHandler for RecordingHandler {
-    fn arrived(&self, from: SenderInfo) {
+    fn on_connected(&self, from: SenderInfo) {
         drop(self.0.send(LinkEvent::Connected(from)));
     }
-    fn said(&self, message: ReceivedMessage) {
+    fn on_message(&self, message: ReceivedMessage) {
         drop(self.0.send(LinkEvent::Message(message)));
     }
-    fn asked(&self, request: ReceivedRequest) {
+    fn on_request(&self, request: ReceivedRequest) {
         drop(self.0.send(LinkEvent::Request(request)));
     }
-    fn gone(&self, from: SenderInfo) {
+    fn on_disconnected(&self, from: SenderInfo) {
         drop(self.0.send(LinkEvent::Disconnected(from)));
     }
     fn quiet_links(&self) -> QuietLinks {
@@ -108,7 +108,7 @@ pub trait TestNet: Sized {
         listen(self.b(), B, limits)
     }
     fn dial(&self, lane: Lane, limits: Limits) -> Peer {
-        Peer::dial(self.a().clone(), DialTarget { us: A, them: B, address: self.address(), lane }, limits)
+        Peer::dial(self.a().clone(), DialTarget { local_node: A, remote_node: B, address: self.address(), lane }, limits)
     }
 }
 

@@ -8,16 +8,16 @@ use cluster::link::{Decoder, Frame, Hello, Lane, Refusal, ResponseBody, VersionR
 
 fn frames() -> Vec<(&'static str, Frame)> {
     let body = || Bytes::from_static(b"body");
-    let speaks = VersionRange { oldest: 1, newest: 1 };
+    let versions = VersionRange { oldest: 1, newest: 1 };
     vec![
-        ("hello", Frame::Hello(Hello { speaks, node: NodeId(7), lane: Lane::Chat, session: 9 })),
-        ("hello_group", Frame::Hello(Hello { speaks, node: NodeId(7), lane: Lane::Group, session: 9 })),
+        ("hello", Frame::Hello(Hello { versions, node: NodeId(7), lane: Lane::Chat, session: 9 })),
+        ("hello_group", Frame::Hello(Hello { versions, node: NodeId(7), lane: Lane::Cluster, session: 9 })),
         ("welcome", Frame::Welcome(Welcome { version: 1, node: NodeId(8), window_bytes: 4_194_304 })),
         ("refused", Frame::Refused { why: Refusal::Version }),
-        ("say", Frame::Say { table: 3, body: body() }),
-        ("ask", Frame::Ask { id: 5, table: 3, within_ms: 2_000, body: body() }),
-        ("answer_done", Frame::Answer { id: 5, table: 4, answered: ResponseBody::Done(body()) }),
-        ("answer_refused", Frame::Answer { id: 6, table: 4, answered: ResponseBody::Refused(Refusal::Busy) }),
+        ("say", Frame::Message { table: 3, body: body() }),
+        ("ask", Frame::Request { id: 5, table: 3, within_ms: 2_000, body: body() }),
+        ("answer_done", Frame::Response { id: 5, table: 4, answered: ResponseBody::Done(body()) }),
+        ("answer_refused", Frame::Response { id: 6, table: 4, answered: ResponseBody::Refused(Refusal::Busy) }),
         ("credit", Frame::Credit { bytes: 65_536 }),
         ("ping", Frame::Ping {}),
         ("pong", Frame::Pong {}),

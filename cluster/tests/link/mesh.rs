@@ -36,7 +36,7 @@ impl ConnectionObserver for RecordingObserver {
         }
         self.events.send_modify(|events| events.push(Event::Up(node, session)));
     }
-    fn away(&self, node: NodeId) {
+    fn on_unreachable(&self, node: NodeId) {
         self.events.send_modify(|events| events.push(Event::Down(node)));
     }
 }
@@ -57,7 +57,7 @@ fn addresses<const N: usize>(nodes: [(NodeId, &str); N]) -> BTreeMap<NodeId, Str
 
 async fn wait_until_up(mesh: &Mesh, node: NodeId) -> u64 {
     let mut status = mesh.status(node).unwrap();
-    let status = *status.wait_for(|status| *status != Status::Away).await.unwrap();
+    let status = *status.wait_for(|status| *status != Status::Unreachable).await.unwrap();
     let Status::Up { session } = status else { unreachable!("the predicate excludes `Away`") };
     session
 }
@@ -80,7 +80,7 @@ async fn set_peers_dials_new_nodes_and_drops_removed_ones() {
     assert_eq!(c.1.expect_message().await.body, "for C");
     mesh.set_peers(&addresses([(A, "a"), (B, "b")]));
     c.1.expect_disconnected().await;
-    assert_eq!(mesh.send(C, Bytes::new()), Err(SendError::Away));
+    assert_eq!(mesh.send(C, Bytes::new()), Err(SendError::Unreachable));
     mesh.send(B, Bytes::from_static(b"for B")).unwrap();
     let message = b.1.expect_message().await;
     assert_eq!((message.from, &message.body[..]), (sender, &b"for B"[..]));
@@ -92,8 +92,8 @@ async fn unknown_nodes_and_the_local_node_are_unreachable() {
     let (_, mesh) = mesh(&net);
     mesh.set_peers(&addresses([(A, "a")]));
     for node in [A, B] {
-        assert_eq!(mesh.send(node, Bytes::new()), Err(SendError::Away));
-        assert_eq!(mesh.request(node, Bytes::new(), LONG_TIMEOUT).await, Err(CallError::Away));
+        assert_eq!(mesh.send(node, Bytes::new()), Err(SendError::Unreachable));
+        assert_eq!(mesh.request(node, Bytes::new(), LONG_TIMEOUT).await, Err(CallError::Unreachable));
         assert!(mesh.status(node).is_none());
     }
 }
@@ -190,10 +190,10 @@ async fn one_listener_dispatches_each_lane_to_its_handler() {
     let net = SimNet::default();
     let (group, mut group_events) = RecordingHandler::new();
     let (chat, mut chat_events) = RecordingHandler::new();
-    let lanes = Lanes { group: Arc::new(group), chat: Arc::new(chat) };
+    let lanes = Lanes { cluster: Arc::new(group), chat: Arc::new(chat) };
     let _listener = Listener::listen(Arc::new(net.join(B, "b")), B, lenient_limits(), Arc::new(lanes));
     let transport = Arc::new(net.join(A, "a"));
-    for (lane, received) in [(Lane::Group, &mut group_events), (Lane::Chat, &mut chat_events)] {
+    for (lane, received) in [(Lane::Cluster, &mut group_events), (Lane::Chat, &mut chat_events)] {
         let mesh = Mesh::new(transport.clone(), A, lane, lenient_limits(), Arc::new(()));
         mesh.set_peers(&addresses([(B, "b")]));
         assert_eq!(received.expect_connected().await.lane, lane);

@@ -16,11 +16,11 @@ async fn one_way_partition_is_detected_by_both_ends_and_heals() {
     let [a, b] = [(A, "a"), (B, "b")].map(|(node, address)| Arc::new(net.join(node, address)));
     let limits = Limits { silence_ms: 300, ..Limits::default() };
     let (_listener, mut events) = listen(&b, B, limits);
-    let peer = Peer::dial(a, DialTarget { us: A, them: B, address: "b".into(), lane: Lane::Chat }, limits);
+    let peer = Peer::dial(a, DialTarget { local_node: A, remote_node: B, address: "b".into(), lane: Lane::Chat }, limits);
     let session = wait_until_up(&peer).await;
     events.expect_connected().await;
     net.cut(A, B);
-    peer.status().wait_for(|status| *status == Status::Away).await.unwrap();
+    peer.status().wait_for(|status| *status == Status::Unreachable).await.unwrap();
     assert_eq!(events.expect_disconnected().await.session, session);
     net.heal(A, B);
     let next = wait_until_up(&peer).await;
@@ -45,12 +45,12 @@ async fn chat_lane_waits_for_a_busy_peer_while_its_cluster_lane_is_up() {
     };
     let (a, b) = ((A, "a"), (B, "b"));
     let (links_of_a, links_of_b) = (QuietLinks::default(), QuietLinks::default());
-    let _cluster_lanes = [start(&cluster_net, Lane::Group, a, b, &links_of_a), start(&cluster_net, Lane::Group, b, a, &links_of_b)];
+    let _cluster_lanes = [start(&cluster_net, Lane::Cluster, a, b, &links_of_a), start(&cluster_net, Lane::Cluster, b, a, &links_of_b)];
     let (chat, _, _listener) = start(&chat_net, Lane::Chat, a, b, &links_of_a);
     let (_mesh, mut received, _listener) = start(&chat_net, Lane::Chat, b, a, &links_of_b);
     let mut status = chat.status(B).unwrap();
     received.expect_connected().await;
-    status.wait_for(|status| *status != Status::Away).await.unwrap();
+    status.wait_for(|status| *status != Status::Unreachable).await.unwrap();
 
     chat_net.cut(A, B);
     chat.send(B, Bytes::from_static(b"late")).unwrap();
@@ -67,11 +67,11 @@ async fn chat_lane_waits_for_a_busy_peer_while_its_cluster_lane_is_up() {
         if cluster_lane_reconnects {
             cluster_net.break_between(A, B);
         }
-        status.wait_for(|status| *status == Status::Away).await.unwrap();
+        status.wait_for(|status| *status == Status::Unreachable).await.unwrap();
         received.expect_disconnected().await;
         assert!(seconds.contains(&started.elapsed().as_secs()), "{:?}", started.elapsed());
         stalled.iter().for_each(|net| net.heal(A, B));
-        status.wait_for(|status| *status != Status::Away).await.unwrap();
+        status.wait_for(|status| *status != Status::Unreachable).await.unwrap();
         received.expect_connected().await;
     }
 }

@@ -35,7 +35,11 @@ impl TestListener {
     async fn assert_unaffected(mut self) {
         assert!(self.events.drain().is_empty(), "a rogue peer reached the handler");
         let a = Arc::new(self.transport(&self.authority.issue(A).unwrap()).await);
-        let peer = Peer::dial(a, DialTarget { us: A, them: B, address: self.address.clone(), lane: Lane::Group }, lenient_limits());
+        let peer = Peer::dial(
+            a,
+            DialTarget { local_node: A, remote_node: B, address: self.address.clone(), lane: Lane::Cluster },
+            lenient_limits(),
+        );
         wait_until_up(&peer).await;
         assert_eq!(self.events.expect_connected().await.node, A);
     }
@@ -43,7 +47,7 @@ impl TestListener {
 
 fn hello(node: NodeId) -> Vec<u8> {
     let mut bytes = Vec::new();
-    encode(&Frame::Hello(Hello { speaks: VersionRange::SUPPORTED, node, lane: Lane::Group, session: 1 }), &mut bytes);
+    encode(&Frame::Hello(Hello { versions: VersionRange::SUPPORTED, node, lane: Lane::Cluster, session: 1 }), &mut bytes);
     bytes
 }
 

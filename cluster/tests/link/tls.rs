@@ -46,7 +46,7 @@ async fn bootstrap_to_another_cluster_gives_a_clear_error() {
     let (own_ca, other_ca) = (Authority::generate().unwrap(), Authority::generate().unwrap());
     let (a, b) = (bind(&own_ca, A, trust_all()).await, bind(&other_ca, B, trust_all()).await);
     let (address, authority) = (b.address().unwrap().to_string(), fingerprint(&own_ca.issue(A).unwrap().authority));
-    let (result, _) = tokio::join!(a.knock(&address, authority), async { b.accept().await.unwrap().open().await });
+    let (result, _) = tokio::join!(a.dial_bootstrap(&address, authority), async { b.accept().await.unwrap().open().await });
     assert_eq!(result.err().unwrap().to_string(), "the peer belongs to a different cluster");
 }
 
@@ -82,7 +82,7 @@ async fn replaced_certificate_applies_only_to_new_connections() {
     let authority = Authority::generate().unwrap();
     let (a, b) = (bind(&authority, A, trust_all()).await, bind(&authority, B, trust_all()).await);
     let (_listener, mut events) = listen(&b, B, lenient_limits());
-    let target = |lane| DialTarget { us: A, them: B, address: b.address().unwrap().to_string(), lane };
+    let target = |lane| DialTarget { local_node: A, remote_node: B, address: b.address().unwrap().to_string(), lane };
     let old = Peer::dial(a.clone(), target(Lane::Chat), lenient_limits());
     let session = wait_until_up(&old).await;
     events.expect_connected().await;
@@ -90,9 +90,9 @@ async fn replaced_certificate_applies_only_to_new_connections() {
     let next = Authority::generate().unwrap();
     a.replace(&next.issue(A).unwrap()).unwrap();
     b.replace(&next.issue(B).unwrap()).unwrap();
-    let new = Peer::dial(a.clone(), target(Lane::Group), lenient_limits());
+    let new = Peer::dial(a.clone(), target(Lane::Cluster), lenient_limits());
     wait_until_up(&new).await;
-    assert_eq!(events.expect_connected().await.lane, Lane::Group);
+    assert_eq!(events.expect_connected().await.lane, Lane::Cluster);
     old.send(Bytes::from_static(b"still here")).unwrap();
     assert_eq!(events.expect_message().await.body, "still here");
     assert_eq!(wait_until_up(&old).await, session);

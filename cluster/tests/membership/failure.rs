@@ -43,7 +43,7 @@ async fn lagging_node_activates_only_once() {
     let (seed, before) = (cluster.nodes["n1"].clone(), cluster.status("n1").state.version);
     let others = async {
         for pace in 1..=30 {
-            seed.propose(Command::Pace { moves_in_flight: pace }).await.unwrap();
+            seed.propose(Command::SetMoveLimit { moves_in_flight: pace }).await.unwrap();
             cluster.advance(20).await;
         }
     };

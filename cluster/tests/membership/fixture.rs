@@ -53,15 +53,15 @@ pub fn temp_dir() -> TempDir {
 }
 
 /// Starts a node with the identity stored in `dir`, or as `newcomer` if there is none.
-pub async fn start(net: &SimNet, dir: &Path, name: &str, newcomer: Identity, above: u64) -> Result<(Membership, Listener), Error> {
+pub async fn start(net: &SimNet, dir: &Path, name: &str, newcomer: Identity, highest_grant: u64) -> Result<(Membership, Listener), Error> {
     let mut storage = RaftStorage::open(dir)?;
     if storage.identity().is_none() {
         storage.save_identity(newcomer).await?;
     }
     let local_node = storage.identity().expect("the identity was just saved").node;
     let transport = Arc::new(net.join(local_node, name));
-    let mesh = Arc::new(Mesh::new(transport.clone(), local_node, Lane::Group, Limits::default(), Arc::new(())));
-    let node = Membership::start(storage, Config { spec: spec(name), above, slots: 64 }, mesh).await?;
+    let mesh = Arc::new(Mesh::new(transport.clone(), local_node, Lane::Cluster, Limits::default(), Arc::new(())));
+    let node = Membership::start(storage, Config { spec: spec(name), highest_grant, slots: 64 }, mesh).await?;
     let listener = Listener::listen(transport, local_node, Limits::default(), Arc::new(node.clone()));
     Ok((node, listener))
 }

@@ -24,7 +24,7 @@ struct Leader {
 impl Leader {
     fn of(count: u64) -> Self {
         let mut state = State::default();
-        state.apply(1, &Command::Found { cluster: 1, node: NodeId(1), spec: spec("1"), slots: 4, above: 0 });
+        state.apply(1, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("1"), slots: 4, above: 0 });
         for node in 2..=count {
             state.apply(node, &Command::Join { spec: spec(&node.to_string()) });
         }
@@ -38,13 +38,13 @@ impl Leader {
         self.state.apply(self.state.version + 1, &Command::Activate { node: NodeId(node), spec: spec(&node.to_string()), above: 0 });
     }
 
-    fn complain(&mut self, from: u64, to: u64, (late_rounds, unanswered_ms): Delay) {
+    fn report_late(&mut self, from: u64, to: u64, (late_rounds, unanswered_ms): Delay) {
         let incarnation = self.state.nodes[&NodeId(to)].incarnation;
         self.reports.get_mut(&from).unwrap().late.push(Lateness { node: NodeId(to), incarnation, late_rounds, unanswered_ms });
     }
 
-    fn all_complain_about(&mut self, node: u64, delay: Delay) {
-        (1..=self.reports.len() as u64).filter(|from| *from != node).for_each(|from| self.complain(from, node, delay));
+    fn all_report_late(&mut self, node: u64, delay: Delay) {
+        (1..=self.reports.len() as u64).filter(|from| *from != node).for_each(|from| self.report_late(from, node, delay));
     }
 
     fn overload(&mut self, node: u64) {
@@ -96,7 +96,7 @@ fn node_that_most_peers_find_late_gives_way_until_it_is_well_below_the_limit() {
         let mut leader = Leader::of(count);
         for (late_rounds, expected) in [(5, vec![]), (6, vec![sick]), (4, vec![sick]), (3, vec![])] {
             leader.clear();
-            leader.all_complain_about(sick, (late_rounds, 0));
+            leader.all_report_late(sick, (late_rounds, 0));
             assert_eq!(leader.run(1), expected);
         }
     }
@@ -106,12 +106,12 @@ fn node_that_most_peers_find_late_gives_way_until_it_is_well_below_the_limit() {
 fn sick_observer_expels_only_itself() {
     for (count, delay) in [(3, LATE), (3, CUT), (5, LATE), (5, CUT)] {
         let mut leader = Leader::of(count);
-        (2..=count).for_each(|peer| leader.complain(1, peer, delay));
+        (2..=count).for_each(|peer| leader.report_late(1, peer, delay));
         assert_eq!(leader.run(5), [1]);
     }
     let mut leader = Leader::of(3);
-    leader.complain(1, 2, CUT);
-    leader.complain(1, 3, (0, 2_000));
+    leader.report_late(1, 2, CUT);
+    leader.report_late(1, 3, (0, 2_000));
     assert_eq!(leader.run(1), [1], "its other probe was merely sent later");
 }
 
@@ -119,10 +119,10 @@ fn sick_observer_expels_only_itself() {
 fn exactly_one_of_a_pair_that_cannot_communicate_gives_way() {
     for count in [2, 3, 5] {
         let mut leader = Leader::of(count);
-        leader.complain(count, count - 1, LATE);
+        leader.report_late(count, count - 1, LATE);
         assert!(leader.run(1).is_empty(), "one opinion of late work is not enough");
-        leader.complain(count, count - 1, CUT);
-        leader.complain(count - 1, count, CUT);
+        leader.report_late(count, count - 1, CUT);
+        leader.report_late(count - 1, count, CUT);
         assert_eq!(leader.run(5), [count]);
     }
 }
@@ -131,13 +131,13 @@ fn exactly_one_of_a_pair_that_cannot_communicate_gives_way() {
 fn shared_overload_expels_nobody() {
     for count in [3, 5] {
         let mut leader = Leader::of(count);
-        (1..=count).for_each(|node| leader.all_complain_about(node, if node == 2 { CUT } else { (6, 0) }));
+        (1..=count).for_each(|node| leader.all_report_late(node, if node == 2 { CUT } else { (6, 0) }));
         assert!(leader.run(5).is_empty());
     }
     // Nodes that have stalled report nothing but their load.
     for count in [2, 3, 5] {
         let mut leader = Leader::of(count);
-        (2..=count).for_each(|peer| leader.complain(1, peer, CUT));
+        (2..=count).for_each(|peer| leader.report_late(1, peer, CUT));
         leader.reports.iter_mut().for_each(|(node, report)| report.is_loaded = *node != 1 || count == 2);
         assert!(leader.run(5).is_empty());
     }
@@ -155,31 +155,31 @@ fn verdicts_remove_only_a_minority() {
 #[test]
 fn hot_room_costs_only_its_first_owner_and_hides_no_network_fault() {
     let mut leader = Leader::of(5);
-    leader.all_complain_about(2, LATE);
+    leader.all_report_late(2, LATE);
     assert_eq!(leader.run(1), [2]);
     for owner in [3, 2, 4] {
         leader.clear();
         assert!(leader.run(10).is_empty());
-        leader.all_complain_about(owner, LATE);
+        leader.all_report_late(owner, LATE);
         assert!(leader.run(1).is_empty() && leader.run(100).is_empty());
     }
-    leader.complain(4, 1, LATE);
+    leader.report_late(4, 1, LATE);
     assert_eq!(leader.run(1), [4]);
     leader.clear();
     leader.run(61);
-    leader.all_complain_about(3, LATE);
+    leader.all_report_late(3, LATE);
     assert_eq!(leader.run(1), [3], "the grace period has ended");
 }
 
 #[test]
 fn loaded_next_owner_of_a_hot_room_stays_up_although_its_own_requests_are_late() {
     let mut leader = Leader::of(3);
-    leader.all_complain_about(2, LATE);
+    leader.all_report_late(2, LATE);
     assert_eq!(leader.run(1), [2]);
     leader.clear();
     leader.run(5);
-    leader.all_complain_about(3, LATE);
-    leader.complain(3, 1, LATE);
+    leader.all_report_late(3, LATE);
+    leader.report_late(3, 1, LATE);
     leader.reports.get_mut(&3).unwrap().is_loaded = true;
     assert!(leader.run(5).is_empty());
 }
@@ -191,7 +191,7 @@ fn brief_absence_is_remembered_but_gives_no_other_node_a_grace_period() {
     leader.mark_down(2);
     leader.judge.on_state(&leader.state, leader.now_ms);
     leader.activate(2);
-    leader.all_complain_about(3, LATE);
+    leader.all_report_late(3, LATE);
     assert_eq!(leader.run(1), [3]);
     assert!(leader.judge.was_just_down(NodeId(2)));
 }
@@ -199,7 +199,7 @@ fn brief_absence_is_remembered_but_gives_no_other_node_a_grace_period() {
 #[test]
 fn faulty_node_is_marked_down_in_place_of_the_node_that_it_keeps_down() {
     let mut leader = Leader::of(3);
-    leader.all_complain_about(2, LATE);
+    leader.all_report_late(2, LATE);
     assert_eq!(leader.run(1), [2]);
     leader.clear();
     leader.reports.values_mut().for_each(|report| report.unreachable = vec![NodeId(3)]);
@@ -209,7 +209,7 @@ fn faulty_node_is_marked_down_in_place_of_the_node_that_it_keeps_down() {
 #[test]
 fn silence_of_an_earlier_process_is_not_held_against_the_next() {
     let mut leader = Leader::of(3);
-    leader.all_complain_about(3, CUT);
+    leader.all_report_late(3, CUT);
     leader.activate(3);
     assert!(leader.run(1).is_empty());
 }
@@ -221,7 +221,7 @@ fn overloaded_nodes_keep_no_peer_down_that_the_cluster_lane_reaches() {
         leader.run(1);
         leader.mark_down(count);
         for survivor in 1..count {
-            leader.complain(count, survivor, delay);
+            leader.report_late(count, survivor, delay);
             leader.reports.get_mut(&survivor).unwrap().is_loaded = true;
         }
         assert_eq!(leader.run(40), [count], "moderate load does not explain late work");
@@ -238,7 +238,7 @@ fn overloaded_nodes_keep_no_peer_down_that_the_cluster_lane_reaches() {
 #[test]
 fn node_stays_down_while_any_peer_with_spare_time_finds_it_late() {
     let mut leader = Leader::of(3);
-    leader.all_complain_about(3, LATE);
+    leader.all_report_late(3, LATE);
     assert_eq!(leader.run(1), [3]);
     leader.overload(1);
     assert_eq!(leader.run(5), [3]);
@@ -251,7 +251,7 @@ fn overloaded_node_gets_time_to_pass_slots_to_a_peer_that_has_returned() {
     leader.mark_down(2);
     leader.run(1);
     leader.overload(1);
-    leader.complain(2, 1, CUT);
+    leader.report_late(2, 1, CUT);
     assert_eq!(leader.run(25), [0; 0]);
     assert_eq!(leader.run(10), [1]);
 }

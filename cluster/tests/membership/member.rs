@@ -18,12 +18,12 @@ use crate::membership::fixture::temp_dir;
 struct ChatRecorder(mpsc::UnboundedSender<(NodeId, Bytes)>);
 
 impl LinkHandler for ChatRecorder {
-    fn arrived(&self, _from: SenderInfo) {}
-    fn said(&self, message: ReceivedMessage) {
+    fn on_connected(&self, _from: SenderInfo) {}
+    fn on_message(&self, message: ReceivedMessage) {
         let _ = self.0.send((message.from.node, message.body.clone()));
     }
-    fn asked(&self, _request: ReceivedRequest) {}
-    fn gone(&self, _from: SenderInfo) {}
+    fn on_request(&self, _request: ReceivedRequest) {}
+    fn on_disconnected(&self, _from: SenderInfo) {}
 }
 
 #[derive(Default)]
@@ -49,10 +49,10 @@ pub fn config(dir: &Path, join: Option<Token>) -> Config {
         zone: "here".into(),
         weight: 100,
         slots: 64,
-        above: 0,
+        highest_grant: 0,
         join,
         seeds: Vec::new(),
-        certificates_last: cluster::member::NODE_CERTIFICATE_LIFETIME,
+        certificate_lifetime: cluster::member::NODE_CERTIFICATE_LIFETIME,
     }
 }
 
@@ -147,14 +147,14 @@ async fn token_is_single_use_and_bound_to_its_cluster() {
     let log = first.member.membership().status().log;
     let guessed = Token { secret: [3; 32], ..token.clone() };
     let error = start_with(config(dirs[2].path(), Some(guessed))).await.err().unwrap();
-    assert!(matches!(error, Error::NotLetIn(_)), "{error}");
+    assert!(matches!(error, Error::JoinRefused(_)), "{error}");
     assert_eq!(first.member.membership().status().log, log, "an uninvited request must not be written to the log");
     let _second = start(&dirs[1], Some(token.clone())).await;
     let reused = start_with(config(dirs[2].path(), Some(token.clone()))).await.err().unwrap();
-    assert!(matches!(&reused, Error::NotLetIn(why) if why.contains("was already used")), "{reused}");
+    assert!(matches!(&reused, Error::JoinRefused(reason) if reason.contains("was already used")), "{reused}");
     let other = Token { authority: [3; 32], ..first.member.create_token().await.unwrap() };
     let error = start_with(config(dirs[2].path(), Some(other))).await.err().unwrap();
-    assert!(matches!(error, Error::NobodyThere(_)), "the secret must not be sent to another cluster: {error}");
+    assert!(matches!(error, Error::NoSeedReachable(_)), "the secret must not be sent to another cluster: {error}");
 }
 
 /// Starts a node on a simulated network, where an address can be reused immediately.
@@ -216,7 +216,7 @@ async fn a_seed_that_does_not_know_the_token_yet_is_passed_over() {
 
     let without_issuer = Token { address: "n9".into(), ..first.member.create_token().await.unwrap() };
     let refused = start_at_with(&net, "n2", join(&dirs[2], without_issuer.clone(), &["lagging"])).await.err().unwrap();
-    assert!(matches!(refused, Error::NotLetIn(_)), "{refused}");
+    assert!(matches!(refused, Error::JoinRefused(_)), "{refused}");
     let _through_next_seed = start_at_with(&net, "n2", join(&dirs[2], without_issuer, &["lagging", "n1"])).await.unwrap();
     let token = first.member.create_token().await.unwrap();
     let through_issuer = start_at_with(&net, "n3", join(&dirs[3], token, &["lagging"])).await.unwrap();
@@ -247,7 +247,7 @@ async fn wildcard_listen_address_requires_an_advertised_address() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn renewed_certificates_are_trusted_after_the_originals_expire() {
     let dirs = [temp_dir(), temp_dir()];
-    let short = |n: usize, join| Config { certificates_last: Duration::from_secs(6), ..config(dirs[n].path(), join) };
+    let short = |n: usize, join| Config { certificate_lifetime: Duration::from_secs(6), ..config(dirs[n].path(), join) };
     let first = start_with(short(0, None)).await.unwrap();
     let second = start_with(short(1, Some(first.member.create_token().await.unwrap()))).await.unwrap();
     let ids = [&first, &second].map(|node| node.member.membership().node());

@@ -94,7 +94,7 @@ async fn links_between_learners_stay_open_and_silent_without_a_quorum() {
     chat.set_peers(&[(lost.node(), "n7".into())].into());
     cluster.advance(4_000).await;
     let mut status = chat.status(lost.node()).unwrap();
-    assert_ne!(*status.borrow_and_update(), cluster::link::Status::Away);
+    assert_ne!(*status.borrow_and_update(), cluster::link::Status::Unreachable);
 
     cluster.partition(&["n1", "n2", "n3", "n4", "n5"]);
     cluster.advance(6_000).await;

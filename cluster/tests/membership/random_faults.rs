@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::membership::fixture::{FOUNDER, TestCluster, spec, temp_dir};
-use crate::membership::sick_network::{SharedSickness, SickTransport, Sickness};
+use crate::membership::sick_network::{FaultyTransport, NetworkFault, SharedNetworkFault};
 
 const SLOTS: u16 = 64;
 const STEP_MS: u64 = 200;
@@ -26,13 +26,13 @@ const ON_TIME: Duration = Duration::from_secs(2);
 struct Echo;
 
 impl LinkHandler for Echo {
-    fn arrived(&self, _: SenderInfo) {}
-    fn said(&self, _: ReceivedMessage) {}
-    fn asked(&self, request: ReceivedRequest) {
+    fn on_connected(&self, _: SenderInfo) {}
+    fn on_message(&self, _: ReceivedMessage) {}
+    fn on_request(&self, request: ReceivedRequest) {
         let body = request.body.clone();
         request.respond(Ok(body), 0);
     }
-    fn gone(&self, _: SenderInfo) {}
+    fn on_disconnected(&self, _: SenderInfo) {}
 }
 
 struct Server {
@@ -42,7 +42,7 @@ struct Server {
     _dir: TempDir,
 }
 
-async fn start(cluster: &mut TestCluster, name: &str, sickness: &SharedSickness) -> Server {
+async fn start(cluster: &mut TestCluster, name: &str, fault: &SharedNetworkFault) -> Server {
     let spec = Spec { release: FeatureLevel::CURRENT.advertise(env!("CARGO_PKG_VERSION")), ..spec(name) };
     let identity = match cluster.nodes.values().next() {
         Some(seed) => match seed.propose(Command::Join { spec: spec.clone() }).await.unwrap() {
@@ -55,11 +55,11 @@ async fn start(cluster: &mut TestCluster, name: &str, sickness: &SharedSickness)
     let dir = temp_dir();
     let mut storage = RaftStorage::open(dir.path()).unwrap();
     storage.save_identity(identity).await.unwrap();
-    let transport = Arc::new(SickTransport { inner: cluster.net.join(local, name), local, sickness: sickness.clone() });
-    let mesh = Arc::new(Mesh::new(transport.clone(), local, Lane::Group, Limits::default(), Arc::new(())));
-    let membership = Membership::start(storage, Config { spec, above: 0, slots: SLOTS }, mesh).await.unwrap();
+    let transport = Arc::new(FaultyTransport { inner: cluster.net.join(local, name), local, fault: fault.clone() });
+    let mesh = Arc::new(Mesh::new(transport.clone(), local, Lane::Cluster, Limits::default(), Arc::new(())));
+    let membership = Membership::start(storage, Config { spec, highest_grant: 0, slots: SLOTS }, mesh).await.unwrap();
     membership.set_environment(cluster.clock());
-    let lanes = Lanes { group: Arc::new(membership.clone()), chat: Arc::new(Echo) };
+    let lanes = Lanes { cluster: Arc::new(membership.clone()), chat: Arc::new(Echo) };
     let listener = Listener::listen(transport.clone(), local, Limits::default(), Arc::new(lanes));
     membership.wait_until_active().await.unwrap();
     cluster.nodes.insert(name.into(), membership.clone());
@@ -81,7 +81,7 @@ async fn sample_delay(membership: Membership, delay: Duration) {
 /// An idle cluster must find the fault by its probes alone.
 async fn simulate(count: usize, seed: u64, is_idle: bool) {
     let mut cluster = TestCluster::empty();
-    let sickness = SharedSickness::default();
+    let sickness = SharedNetworkFault::default();
     let mut servers = Vec::new();
     for number in 1..=count {
         servers.push(start(&mut cluster, &format!("n{number}"), &sickness).await);
@@ -97,7 +97,7 @@ async fn simulate(count: usize, seed: u64, is_idle: bool) {
     let before = servers[0].membership.state();
     let status = servers[0].membership.status();
     let candidates = if status.learners.is_empty() { status.voters } else { status.learners };
-    let fault = Sickness::draw(seed, &Vec::from_iter(candidates));
+    let fault = NetworkFault::draw(seed, &Vec::from_iter(candidates));
     let sick = servers.iter().find(|server| server.membership.node() == fault.node).unwrap();
     let mut sampler = JoinSet::new();
     sampler.spawn(sample_delay(sick.membership.clone(), Duration::from_millis(fault.slowness_ms)));

@@ -57,11 +57,11 @@ impl Transport for LossyTransport {
     type Stream = <SimTransport as Transport>::Stream;
     type Incoming = <SimTransport as Transport>::Incoming;
 
-    async fn knock(&self, address: &str, authority: [u8; 32]) -> io::Result<Self::Stream> {
+    async fn dial_bootstrap(&self, address: &str, authority: [u8; 32]) -> io::Result<Self::Stream> {
         if self.requests.fetch_add(1, Ordering::Relaxed) < self.lost_requests {
             return Err(io::ErrorKind::TimedOut.into());
         }
-        self.inner.knock(address, authority).await
+        self.inner.dial_bootstrap(address, authority).await
     }
     async fn dial(&self, to: NodeId, address: &str, lane: Lane) -> io::Result<Self::Stream> {
         self.inner.dial(to, address, lane).await
@@ -72,8 +72,8 @@ impl Transport for LossyTransport {
     async fn accept(&self) -> io::Result<Self::Incoming> {
         self.inner.accept().await
     }
-    fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
-        self.inner.appear(node, credentials, trust)
+    fn set_identity(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
+        self.inner.set_identity(node, credentials, trust)
     }
     fn replace(&self, credentials: &Credentials) -> io::Result<()> {
         self.inner.replace(credentials)

@@ -19,7 +19,7 @@ const RETRANSMISSION_MS: u64 = 200;
 const NEVER_MS: u64 = 3_600_000;
 
 #[derive(Debug)]
-pub struct Sickness {
+pub struct NetworkFault {
     pub node: NodeId,
     loss: f64,
     delay_ms: u64,
@@ -29,7 +29,7 @@ pub struct Sickness {
     random: StdRng,
 }
 
-impl Sickness {
+impl NetworkFault {
     /// Draws one fault that users would notice, and adds milder ones by chance.
     pub fn draw(seed: u64, nodes: &[NodeId]) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
@@ -57,24 +57,24 @@ impl Sickness {
     }
 }
 
-pub type SharedSickness = Arc<Mutex<Option<Sickness>>>;
+pub type SharedNetworkFault = Arc<Mutex<Option<NetworkFault>>>;
 
-pub struct SickTransport {
+pub struct FaultyTransport {
     pub inner: SimTransport,
     pub local: NodeId,
-    pub sickness: SharedSickness,
+    pub fault: SharedNetworkFault,
 }
 
-impl SickTransport {
+impl FaultyTransport {
     /// Copies one direction of a connection in order.
     fn forward(&self, peer: NodeId, lane: Lane, mut read: ReadHalf<DuplexStream>, mut write: WriteHalf<DuplexStream>) {
         let ends = [self.local, peer];
-        let sickness = self.sickness.clone();
+        let fault = self.fault.clone();
         let (in_transit, mut arrivals) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             let mut bytes = Vec::with_capacity(PIPE_BYTES);
             while let Ok(count @ 1..) = read.read_buf(&mut bytes).await {
-                let transit_ms = sickness.lock().as_mut().filter(|sick| ends.contains(&sick.node)).map(|sick| sick.transit_ms(count, lane));
+                let transit_ms = fault.lock().as_mut().filter(|sick| ends.contains(&sick.node)).map(|sick| sick.transit_ms(count, lane));
                 let delay = Duration::from_millis(transit_ms.unwrap_or(0));
                 _ = in_transit.send((Instant::now() + delay, bytes.clone()));
                 bytes.clear();
@@ -92,7 +92,7 @@ impl SickTransport {
     }
 }
 
-impl Transport for SickTransport {
+impl Transport for FaultyTransport {
     type Stream = DuplexStream;
     type Incoming = <SimTransport as Transport>::Incoming;
 
@@ -105,8 +105,8 @@ impl Transport for SickTransport {
         Ok(stream)
     }
 
-    async fn knock(&self, address: &str, authority: [u8; 32]) -> io::Result<DuplexStream> {
-        self.inner.knock(address, authority).await
+    async fn dial_bootstrap(&self, address: &str, authority: [u8; 32]) -> io::Result<DuplexStream> {
+        self.inner.dial_bootstrap(address, authority).await
     }
 
     async fn resolve(&self, name: &str) -> io::Result<Vec<String>> {
@@ -117,8 +117,8 @@ impl Transport for SickTransport {
         self.inner.accept().await
     }
 
-    fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
-        self.inner.appear(node, credentials, trust)
+    fn set_identity(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
+        self.inner.set_identity(node, credentials, trust)
     }
 
     fn replace(&self, credentials: &Credentials) -> io::Result<()> {

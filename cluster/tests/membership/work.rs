@@ -114,7 +114,7 @@ fn own_stall_or_pause_is_not_held_against_a_peer() {
 fn doubts_about_every_peer_add_only_a_few_probes() {
     let mut observer = Observer::with_peers(100);
     observer.run(50, 0);
-    (2..102).for_each(|node| observer.log.on_doubt(NodeId(node)));
+    (2..102).for_each(|node| observer.log.on_suspicion(NodeId(node)));
     observer.run(1_000, 300);
     assert_eq!(observer.probes, 16);
 }

@@ -126,8 +126,8 @@ impl Assistant {
         Ok(())
     }
 
-    async fn submit(&self, user: UserId, room: RoomId, act: RoomCommand) -> Result<u64, Error> {
-        Ok(self.host.submit_new(user, room, act).await?.seq)
+    async fn submit(&self, user: UserId, room: RoomId, command: RoomCommand) -> Result<u64, Error> {
+        Ok(self.host.submit_new(user, room, command).await?.seq)
     }
 
     /// Any removal turns the assistant off, so that an ordinary member cannot turn it on again by inviting it.

@@ -24,7 +24,7 @@ pub async fn post(host: &Host, room: RoomId, call: &Call, ended: Option<(CallOut
     // The end completes the start's message, so no limit applies to it.
     let user = if ended.is_some() { UserId::SYSTEM } else { call.started_by };
     match host.submit_for(user, Action::Post, room, cmid, RoomCommand::post(message)).await {
-        Ok(landed) => Ok(landed.seq),
+        Ok(committed) => Ok(committed.seq),
         Err(error) if !error.code.is_temporary() => Ok(0),
         Err(error) => Err(error),
     }

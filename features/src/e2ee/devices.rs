@@ -1,4 +1,4 @@
-//! Registration and removal of encryption devices. Each lives until its login is revoked, or has been expired for [`Login::KEPT_MS`].
+//! Registration and removal of encryption devices. Each lives until its login is revoked, or has been expired for [`Login::RETAINED_MS`].
 
 use schema::record::{KeyAccount, KeyDevice, KeyLogId, Login};
 use schema::rest::RegisterKeyDevice;
@@ -62,7 +62,7 @@ impl KeyServer {
         let mut logins: Vec<LoginId> = account.devices.iter().map(|device| device.login).collect();
         let keys = logins.iter().map(|login| Login::key_of(account.user, *login)).collect();
         // Devices that may never return must not keep out a new one.
-        let grace_ms = if account.devices.len() < DEVICES_MAX { Login::KEPT_MS } else { 0 };
+        let grace_ms = if account.devices.len() < DEVICES_MAX { Login::RETAINED_MS } else { 0 };
         for login in rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten() {
             let is_abandoned = self.host.try_checked_ms().is_some_and(|now| login.expires_at.saturating_add(grace_ms) < now);
             logins.retain(|id| *id != login.id || login.revoked || is_abandoned);

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::platform::text::escape_html;
 
 #[derive(Serialize, Deserialize)]
-pub struct Letter {
+pub struct Email {
     pub subject: String,
     pub blocks: Vec<Block>,
     /// The URL for one-click unsubscription (RFC 8058).
@@ -22,7 +22,7 @@ pub enum Block {
     Link { label: String, url: String },
 }
 
-impl Letter {
+impl Email {
     pub(super) fn to_message(&self, from: Mailbox, to: Address) -> Result<Message, lettre::error::Error> {
         // A mail client would decode `=?` as the start of an encoded word (RFC 2047).
         let subject = self.subject.replace(char::is_control, " ").replace("=?", "=\u{200b}?");

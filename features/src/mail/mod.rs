@@ -23,7 +23,7 @@ use crate::Error;
 use crate::platform::fault::Fault;
 pub(crate) use failure::SendError;
 use failure::{Failure, Stage};
-pub use letter::{Block, Letter};
+pub use letter::{Block, Email};
 pub use relay::Relay;
 use session::Transport;
 pub use session::{Login, OAuthGrant};
@@ -80,12 +80,12 @@ impl Mailer {
         Self { keys: Arc::new(Keys::new(secret)), ..self }
     }
 
-    pub(crate) fn seal(&self, to: &str, letter: &Letter) -> Bytes {
+    pub(crate) fn seal(&self, to: &str, letter: &Email) -> Bytes {
         self.keys.encrypt(SEAL_CONTEXT, &to_msgpack(&(to, letter)))
     }
 
     /// The address and the letter. `None` if they were sealed with another secret, which is logged once.
-    pub(crate) fn open(&self, sealed: &[u8]) -> Option<(String, Letter)> {
+    pub(crate) fn open(&self, sealed: &[u8]) -> Option<(String, Email)> {
         let Some(plain) = self.keys.decrypt(SEAL_CONTEXT, sealed) else {
             self.discard_warning.call_once(|| {
                 tracing::warn!("discarding e-mail that was queued before a restore and cannot be decrypted; send invitations again");
@@ -126,7 +126,7 @@ impl Mailer {
     }
 
     /// Makes one attempt. Errors: `bad_request` if the address is invalid or refused, `unavailable` if a retry can succeed.
-    pub async fn send(&self, to: &str, letter: &Letter) -> Result<(), Error> {
+    pub async fn send(&self, to: &str, letter: &Email) -> Result<(), Error> {
         let permit = self.admit(Priority::Urgent).await;
         self.deliver(permit, to, letter).await.map_err(|failed| failed.to_error())
     }
@@ -141,7 +141,7 @@ impl Mailer {
         self.throttle.bulk_allowance(time)
     }
 
-    pub(crate) async fn deliver(&self, permit: Permit, to: &str, letter: &Letter) -> Result<(), SendError> {
+    pub(crate) async fn deliver(&self, permit: Permit, to: &str, letter: &Email) -> Result<(), SendError> {
         let to = parse_address(to).map_err(SendError::Refused)?;
         let message = letter.to_message(self.from.clone(), to.clone());
         let message =
@@ -191,7 +191,7 @@ mod tests {
     async fn sealed_mail_hides_its_content_and_opens_only_with_the_same_secret() {
         let mailer = |secret: u8| Mailer::new("smtp://localhost", "", "", "chat@example.org").unwrap().with_secret(&[secret; 32]);
         let blocks = vec![Block::Text("Hello".into()), Block::Link { label: "Open".into(), url: "/reset#canary".into() }];
-        let letter = Letter { subject: "Reset".into(), blocks, unsubscribe: None };
+        let letter = Email { subject: "Reset".into(), blocks, unsubscribe: None };
         let sealed = mailer(1).seal("canary@example.org", &letter);
         assert!(!String::from_utf8_lossy(&sealed).contains("canary"));
         let (to, opened) = mailer(1).open(&sealed).unwrap();

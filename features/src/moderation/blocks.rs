@@ -9,7 +9,7 @@ use store::Range;
 use store::records::decode;
 use uuid::Uuid;
 
-use super::requests::COMMIT_WITHIN_MS;
+use super::requests::COMMIT_TIMEOUT_MS;
 use crate::integrations::validate;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::cache::{Cache, Source};
@@ -39,7 +39,7 @@ impl Lists {
 
     /// The rooms that the user may be in without having agreed to it. A declined room counts until its removal has surely committed.
     pub fn unaccepted(&self) -> impl Iterator<Item = RoomId> {
-        let is_leaving = |request: &StoredRequest| request.state == RequestState::Declined && now_ms() < request.at + COMMIT_WITHIN_MS;
+        let is_leaving = |request: &StoredRequest| request.state == RequestState::Declined && now_ms() < request.at + COMMIT_TIMEOUT_MS;
         self.requests.iter().filter(move |request| stays_unaccepted(request) || is_leaving(request)).map(|request| request.room)
     }
 }

@@ -18,7 +18,7 @@ const PENDING_MAX: usize = 500;
 const PENDING_PER_SENDER_MAX: usize = 20;
 const PENDING_PER_WORKSPACE_MAX: usize = 100;
 /// A request or an answer is stored before the change of membership, which may never commit.
-pub(super) const COMMIT_WITHIN_MS: u64 = 60_000;
+pub(super) const COMMIT_TIMEOUT_MS: u64 = 60_000;
 /// Tells clients to list the requests again.
 const SIGNAL: &str = "requests";
 
@@ -45,7 +45,7 @@ impl Blocks {
         let mut stale = Vec::new();
         for &StoredRequest { room, workspace, from, at, state } in lists.requests.iter().rev() {
             let is_pending = state == RequestState::Pending;
-            if is_pending && now_ms() > at + COMMIT_WITHIN_MS && self.host.role(room, user).await?.is_none() {
+            if is_pending && now_ms() > at + COMMIT_TIMEOUT_MS && self.host.role(room, user).await?.is_none() {
                 stale.push((room, at));
             } else if is_pending && workspace.and_then(|workspace| lists.state(workspace)) != Some(RequestState::Pending) {
                 listed.push(RoomRequest { room, from, at, declined: false });

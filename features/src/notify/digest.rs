@@ -9,7 +9,7 @@ use super::decide::{Situation, Subject, interest};
 use super::outbox::GIVE_UP_MS;
 use super::tasks::Task;
 use super::watermark::Watermark;
-use crate::mail::{Block, Letter, Permit, SEND_TIMEOUT};
+use crate::mail::{Block, Email, Permit, SEND_TIMEOUT};
 use crate::{Error, now_ms};
 
 const LISTED_MAX: usize = 20;
@@ -113,7 +113,7 @@ impl Notifier {
         Ok(missed)
     }
 
-    async fn digest_letter(&self, missed: &[Subject], email: &VerifiedEmail, hide_previews: bool) -> Result<Letter, Error> {
+    async fn digest_letter(&self, missed: &[Subject], email: &VerifiedEmail, hide_previews: bool) -> Result<Email, Error> {
         let subject = format!("You have {} unread mention{} in Hubbub", missed.len(), if missed.len() == 1 { "" } else { "s" });
         let mut blocks = vec![Block::Text(format!("{subject}."))];
         for message in missed.iter().take(if hide_previews { 0 } else { LISTED_MAX }).rev() {
@@ -123,6 +123,6 @@ impl Notifier {
         }
         let code = &email.unsubscribe_code;
         blocks.extend([self.link("See all activity", "/activity"), self.link("Unsubscribe", &format!("/email/unsubscribe#{code}"))]);
-        Ok(Letter { subject, blocks, unsubscribe: Some(format!("{}/v1/email/unsubscribe?code={code}", self.config.public_url)) })
+        Ok(Email { subject, blocks, unsubscribe: Some(format!("{}/v1/email/unsubscribe?code={code}", self.config.public_url)) })
     }
 }

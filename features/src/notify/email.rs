@@ -11,11 +11,11 @@ use store::{Expect, RecordsExt};
 
 use super::purpose::Purpose;
 use super::{Notifier, preferences};
-use crate::mail::{Block, Letter, Mailer, parse_address};
+use crate::mail::{Block, Email, Mailer, parse_address};
 use crate::platform::credentials;
 use crate::{Error, now_ms};
 
-const VERIFY_WITHIN_MS: u64 = 24 * 3600 * 1000;
+const VERIFY_TIMEOUT_MS: u64 = 24 * 3600 * 1000;
 /// Ends the verification code, and then the unsubscribe code, of an address that cannot reset the password.
 const NO_RECOVERY: &[u8] = b"n";
 
@@ -43,7 +43,7 @@ impl Notifier {
         let mark: &[u8] = if ceiling == Ceiling::Full { &[] } else { NO_RECOVERY };
         let code = new_code(user.id, &[&basis.epoch.to_be_bytes(), mark].concat());
         let address = parse_address(address)?.to_string();
-        let pending = PendingEmail { address, code_hash: hash(&code), expires_at: now_ms().max(basis.epoch) + VERIFY_WITHIN_MS };
+        let pending = PendingEmail { address, code_hash: hash(&code), expires_at: now_ms().max(basis.epoch) + VERIFY_TIMEOUT_MS };
         let stored = self.update(user.id, |account| {
             account.pending_email = Some(pending.clone());
             Ok(())
@@ -126,7 +126,7 @@ impl Notifier {
         self.queue_mail(self.mail(user.id, Purpose::Reset, reset.expires_at, address, &self.reset_letter(user, &reset.code))?).await
     }
 
-    pub(crate) fn reset_letter(&self, user: &User, code: &str) -> Letter {
+    pub(crate) fn reset_letter(&self, user: &User, code: &str) -> Email {
         let text = format!("A password reset was requested for the Hubbub account @{}. The link works once, for one hour.", user.name);
         self.link_letter("Reset your password", text, "Choose a new password", &format!("/reset#{code}"))
     }
@@ -140,7 +140,7 @@ impl Notifier {
         self.send_mail(self.mail(by.id, purpose, expires_at, address, &self.invitation_letter(by, name.as_deref(), code))?).await
     }
 
-    pub(crate) fn invitation_letter(&self, by: &User, workspace: Option<&str>, code: &str) -> Letter {
+    pub(crate) fn invitation_letter(&self, by: &User, workspace: Option<&str>, code: &str) -> Email {
         let (place, page) = workspace.map_or(("Hubbub", "signup"), |name| (name, "join"));
         let text = format!("{} (@{}) invited you to join {place}.", by.display, by.name);
         // Any user can choose those names, so they stay out of the subject.
@@ -148,7 +148,7 @@ impl Notifier {
     }
 
     /// For a letter without a link. It is dropped if e-mail is not configured.
-    pub async fn queue_notice(&self, user: UserId, address: &str, letter: &Letter) -> Result<(), Error> {
+    pub async fn queue_notice(&self, user: UserId, address: &str, letter: &Email) -> Result<(), Error> {
         if self.config.mailer.is_none() {
             return Ok(());
         }
@@ -172,9 +172,9 @@ impl Notifier {
         Block::Link { label: label.to_owned(), url: format!("{}{path}", self.config.public_url) }
     }
 
-    pub(super) fn link_letter(&self, subject: &str, text: String, label: &str, path: &str) -> Letter {
+    pub(super) fn link_letter(&self, subject: &str, text: String, label: &str, path: &str) -> Email {
         let footer = Block::Text("If you did not expect this e-mail, you can ignore it.".into());
-        Letter { subject: subject.to_owned(), blocks: vec![Block::Text(text), self.link(label, path), footer], unsubscribe: None }
+        Email { subject: subject.to_owned(), blocks: vec![Block::Text(text), self.link(label, path), footer], unsubscribe: None }
     }
 }
 
@@ -188,7 +188,7 @@ fn suffix_of(code: &str) -> Vec<u8> {
 }
 
 fn issued_at(pending: &PendingEmail) -> u64 {
-    pending.expires_at.saturating_sub(VERIFY_WITHIN_MS)
+    pending.expires_at.saturating_sub(VERIFY_TIMEOUT_MS)
 }
 
 fn user_of(code: &str) -> Result<UserId, Error> {

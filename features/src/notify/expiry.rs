@@ -15,7 +15,7 @@ use crate::now_ms;
 use crate::platform::rows;
 
 /// Whole weeks kept besides the current one.
-const WEEKS_KEPT: u64 = 4;
+const WEEKS_RETAINED: u64 = 4;
 /// Lets writers that started before the week expired finish.
 const GRACE_MS: u64 = 3600 * 1000;
 /// Every node schedules a week's expiry, at a random time within this period, so that later runs find the shards empty.
@@ -27,7 +27,7 @@ const RUN_MS: u64 = 1_000;
 const USERS_PER_STEP: usize = 50;
 
 pub fn oldest_week(now: u64) -> u64 {
-    (now / NOTIFY_WEEK_MS).saturating_sub(WEEKS_KEPT)
+    (now / NOTIFY_WEEK_MS).saturating_sub(WEEKS_RETAINED)
 }
 
 impl Notifier {
@@ -38,7 +38,7 @@ impl Notifier {
             return Ok(());
         }
         if self.expiries.get(&week).is_none() {
-            let due = (week + WEEKS_KEPT + 1) * NOTIFY_WEEK_MS + GRACE_MS + rand::random_range(0..STAGGER_MS);
+            let due = (week + WEEKS_RETAINED + 1) * NOTIFY_WEEK_MS + GRACE_MS + rand::random_range(0..STAGGER_MS);
             self.schedule(due, Task::ExpireShards { week, first: 0 }).await?;
             self.expiries.insert(week, ());
         }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::Notifier;
 use super::purpose::Purpose;
 use crate::jobs::{self, Handler, Job, Queue};
-use crate::mail::{Letter, Permit, Priority, SendError};
+use crate::mail::{Email, Permit, Priority, SendError};
 use crate::{Error, Host, now_ms};
 
 pub(super) const GIVE_UP_MS: u64 = 3 * 24 * 3600 * 1000;
@@ -91,7 +91,7 @@ impl Outbox {
 }
 
 impl Notifier {
-    pub(super) fn mail(&self, user: UserId, purpose: Purpose, expires_at: u64, to: &str, letter: &Letter) -> Result<Mail, Error> {
+    pub(super) fn mail(&self, user: UserId, purpose: Purpose, expires_at: u64, to: &str, letter: &Email) -> Result<Mail, Error> {
         Ok(Mail { user, purpose, expires_at, created_at: now_ms(), sealed: self.mailer()?.seal(to, letter) })
     }
 

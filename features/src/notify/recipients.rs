@@ -136,13 +136,13 @@ impl Notifier {
                 || recipient.was_active(subject)
                 || stored.reason.is_some_and(|reason| reason == NotifyReason::Active || recipient.situation.is_connected);
             if may_have_read && decide(subject, &recipient.profile.account.preferences, &recipient.situation, now).is_ok() {
-                lookups.push(self.ask_session(subject, &mut recipient.situation));
+                lookups.push(self.query_session(subject, &mut recipient.situation));
             }
         }
         join_all(lookups).await;
     }
 
-    async fn ask_session(&self, subject: &Subject, situation: &mut Situation) {
+    async fn query_session(&self, subject: &Subject, situation: &mut Situation) {
         situation.has_read = self.host.session_read_seq(situation.user, subject.room).await >= Some(subject.seq);
     }
 

@@ -76,8 +76,8 @@ impl Groups {
     /// Returns `false` if the room exists.
     async fn create(&self, caller: UserId, room: RoomId, users: &[UserId]) -> Result<bool, Error> {
         let members = users.iter().copied().filter(|user| *user != caller).collect();
-        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members };
-        match self.host.submit_new(caller, room, act).await {
+        let command = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members };
+        match self.host.submit_new(caller, room, command).await {
             Ok(_) => Ok(true),
             Err(rejected) if rejected.0.code == ErrorCode::IdConflict => Ok(false),
             Err(rejected) => Err(rejected.into()),

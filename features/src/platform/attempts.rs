@@ -24,7 +24,8 @@ pub struct SharedAttempts {
 #[derive(Serialize, Deserialize)]
 pub struct Request {
     budget: (String, u32, u64),
-    who: Digest,
+    #[serde(rename = "who")]
+    subject: Digest,
     give_back: bool,
 }
 
@@ -40,14 +41,14 @@ impl SharedAttempts {
         self.send(budget, who, false).await
     }
 
-    /// Like `Ephemeral::give_back`. `None` if the key's owner did not answer.
+    /// Like `Ephemeral::refund`. `None` if the key's owner did not answer.
     pub async fn give_back(&self, budget: Budget, who: Digest) -> Option<()> {
         self.send(budget, who, true).await.map(drop)
     }
 
-    async fn send(&self, budget: Budget, who: Digest, give_back: bool) -> Option<Result<(), u32>> {
-        let request = Request { budget: (budget.name.to_owned(), budget.burst, budget.interval_ms), who, give_back };
-        let room = RoomId::from_bytes(*who.first_chunk()?);
+    async fn send(&self, budget: Budget, subject: Digest, give_back: bool) -> Option<Result<(), u32>> {
+        let request = Request { budget: (budget.name.to_owned(), budget.burst, budget.interval_ms), subject, give_back };
+        let room = RoomId::from_bytes(*subject.first_chunk()?);
         let call = Box::pin(self.host.rpc::<Self>(UserId::SYSTEM, room, &request));
         tokio::time::timeout(TIMEOUT, call).await.ok()?.ok()
     }
@@ -71,8 +72,8 @@ impl RoomService for SharedAttempts {
         if caller.from_client {
             return Err(ErrorCode::Forbidden.into());
         }
-        let Request { budget: (name, burst, interval_ms), who, give_back } = request;
+        let Request { budget: (name, burst, interval_ms), subject, give_back } = request;
         let budget = Budget { name: self.intern(name), burst, interval_ms };
-        Ok(if give_back { Ok(self.local.give_back(budget, who).await?) } else { self.local.count(budget, who).await? })
+        Ok(if give_back { Ok(self.local.refund(budget, subject).await?) } else { self.local.count(budget, subject).await? })
     }
 }

@@ -26,7 +26,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
         return if is_bot { delete_answers(host, room, view.head).await } else { Ok(()) };
     }
     // A refusal fails the step, and the retry decides again from current state.
-    let submit = |act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act);
+    let submit = |command: RoomCommand| host.submit_new(UserId::SYSTEM, room, command);
     let is_deleted = host.is_deleted(room).await?;
     let role = host.role(room, user).await?;
     if let Some(role) = role {

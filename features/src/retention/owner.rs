@@ -38,7 +38,7 @@ impl RoomService for Owner {
 }
 
 impl Retention {
-    pub(super) async fn tell_owner(&self, room: RoomId, changed: Changed) -> anyhow::Result<()> {
+    pub(super) async fn notify_owner(&self, room: RoomId, changed: Changed) -> anyhow::Result<()> {
         let result = self.host.rpc::<Owner>(UserId::SYSTEM, room, &changed).await;
         result.map_err(|error| anyhow::anyhow!("the owner of room {room} has not confirmed a change: {error}"))
     }

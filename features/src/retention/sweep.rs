@@ -77,7 +77,7 @@ impl Retention {
         }
         // An outdated table would send the notice to a former owner. A node that takes over after the barrier reads the new policy.
         self.host.read_barrier(room).await?;
-        self.tell_owner(room, Changed::Policy).await?;
+        self.notify_owner(room, Changed::Policy).await?;
         self.sweep(room).await?;
         Ok(self.schedule(self.host.steady_ms() + RECHECK_MS, Task::Sweep(room)).await?)
     }
@@ -198,7 +198,7 @@ impl Retention {
             from += PAGE_EVENTS;
         }
         // A range whose messages were all deleted before commits no event.
-        self.tell_owner(room, Changed::ExpiredRanges).await?;
+        self.notify_owner(room, Changed::ExpiredRanges).await?;
         self.host.signal_room(room, EXPIRED_SIGNAL, serde_json::to_string(&row.expired)?);
         Ok(())
     }

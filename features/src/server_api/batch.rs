@@ -31,7 +31,7 @@ pub enum Item {
         user: UserId,
         room: RoomId,
         cmid: Option<Cmid>,
-        act: RoomCommand,
+        command: RoomCommand,
     },
     Unchanged,
     Invalid(Error),
@@ -44,7 +44,7 @@ struct Pending {
     has_key: bool,
     /// Fixed at the first attempt.
     after: Option<u64>,
-    act: RoomCommand,
+    command: RoomCommand,
     outcome: Option<Result<u64, RequestError>>,
 }
 
@@ -82,10 +82,10 @@ pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: I
     let mut rooms: HashMap<RoomId, Vec<Pending>> = HashMap::new();
     for (index, item) in items.into_iter().enumerate() {
         match item {
-            Item::Submit { user, room, cmid, act } => {
+            Item::Submit { user, room, cmid, command } => {
                 let has_key = cmid.is_some();
                 let cmid = cmid.unwrap_or_else(|| Cmid(Uuid::now_v7()));
-                rooms.entry(room).or_default().push(Pending { index, user, cmid, has_key, after: None, act, outcome: None });
+                rooms.entry(room).or_default().push(Pending { index, user, cmid, has_key, after: None, command, outcome: None });
             }
             Item::Unchanged => {}
             Item::Invalid(error) => results[index].error = Some(describe(error.into())),
@@ -147,15 +147,15 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
     for pending in chain.iter_mut() {
         let order =
             RequestHeader { id: 0, room, cmid: pending.cmid, after: *pending.after.get_or_insert(head), prev: prev.replace(pending.cmid) };
-        commands.push((pending.user, order, pending.act.clone()));
+        commands.push((pending.user, order, pending.command.clone()));
     }
     let results = host.submit_ordered(commands).await;
     for (pending, result) in chain.iter_mut().zip(results) {
         let is_unknown = pending.temporary_error() == Some(ErrorCode::Unavailable);
         match result {
-            Ok(landed) => {
-                head = head.max(landed.seq);
-                pending.outcome = Some(Ok(landed.seq));
+            Ok(committed) => {
+                head = head.max(committed.seq);
+                pending.outcome = Some(Ok(committed.seq));
             }
             // An earlier attempt was or may have been committed, and a full queue says nothing about that.
             Err(refusal) if refusal.code.is_temporary() && (is_unknown || matches!(pending.outcome, Some(Ok(_)))) => {}

@@ -87,9 +87,9 @@ impl ServerRooms {
             prepare_room(&self.host, tenant, room, kind).await?;
             // Stored first, so that the webhook for the room's first event can name it, and the room is never without its type.
             self.data.initialize_room(room, external_id, |data| data.extra.room_type.clone_from(&room_type)).await?;
-            let act = RoomCommand::Create { kind, settings, members };
+            let command = RoomCommand::Create { kind, settings, members };
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
-            match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, act).await {
+            match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, command).await {
                 Ok(_) => created = true,
                 Err(Rejected(refusal)) if refusal.code == ErrorCode::IdConflict => {}
                 Err(rejected) => return Err(rejected.into()),
@@ -194,6 +194,6 @@ fn member_changes(room: RoomId, add: &[AddMember], remove: &[UserId], roles: &[O
         None => current.is_none().then_some(RoomCommand::Invite { user }),
     });
     let removals = remove.iter().zip(&roles[add.len()..]).map(|(&user, current)| current.map(|_| RoomCommand::Kick { user }));
-    let submit = |act| Item::Submit { user: UserId::SYSTEM, room, cmid: None, act };
-    additions.chain(removals).map(|act| act.map_or(Item::Unchanged, submit)).collect()
+    let submit = |command| Item::Submit { user: UserId::SYSTEM, room, cmid: None, act: command };
+    additions.chain(removals).map(|command| command.map_or(Item::Unchanged, submit)).collect()
 }

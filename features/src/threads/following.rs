@@ -12,12 +12,12 @@ use crate::platform::current;
 use crate::{Error, Host};
 
 const FOLLOWERS_MAX: usize = 10_000;
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The room's current members who follow the thread. Waits briefly until the reply with the seq `reply` has been counted.
 pub async fn followers(host: &Host, room: RoomId, root: u64, reply: u64) -> Result<Vec<UserId>, store::Error> {
-    let deadline = Instant::now() + CATCH_UP_WITHIN;
-    let mut backoff = Backoff::new(Duration::from_millis(5), CATCH_UP_WITHIN);
+    let deadline = Instant::now() + CATCH_UP_TIMEOUT;
+    let mut backoff = Backoff::new(Duration::from_millis(5), CATCH_UP_TIMEOUT);
     while rows::load(host, rows::thread(room, root)).await?.applied < reply && Instant::now() < deadline {
         sleep(backoff.next_delay()).await;
     }

@@ -72,23 +72,24 @@ impl BeforeSend {
     }
 
     /// Asks the hook about a post or an edit, and applies the failure policy. Other commands are allowed.
-    pub async fn review(&self, user: UserId, order: RequestHeader, act: &RoomCommand) -> Verdict {
+    pub async fn review(&self, user: UserId, order: RequestHeader, command: &RoomCommand) -> Verdict {
         let snapshot = self.registry.current();
-        let (Some(record), Some(message)) = (&snapshot.before_send, content(act)) else { return Verdict::Allow };
+        let (Some(record), Some(message)) = (&snapshot.before_send, content(command)) else { return Verdict::Allow };
         // An encrypted room refuses plaintext, which must not reach the hook either.
         match self.registry.host.is_encrypted(order.room).await {
             Ok(false) => {}
             Ok(true) => return Verdict::Allow,
             Err(error) => return Verdict::Reject(error.into()),
         }
-        let target = if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = act { Some(*target) } else { None };
+        let target =
+            if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = command { Some(*target) } else { None };
         // A client can build a forward itself, so the forwarding route is not the place for this check.
         if let Some(reference) = Reference::of_post(&message, user, order.room, order.cmid)
             && let Err(error) = Box::pin(self.review_original(record, user, order, &message, reference)).await
         {
             return Verdict::Reject(error);
         }
-        self.ask(record, user, order, message, target).await
+        self.call_hook(record, user, order, message, target).await
     }
 
     /// Asks about a forward as if its text were the original's. A forward holds no copy, so that text cannot be rewritten.
@@ -102,7 +103,7 @@ impl BeforeSend {
     ) -> Result<(), Error> {
         let original = forward::require(&self.registry.host, user, reference).await?;
         let shown = Message { text: original.text.clone(), ..message.clone() };
-        match self.ask(record, user, order, shown, None).await {
+        match self.call_hook(record, user, order, shown, None).await {
             Verdict::Reject(error) => Err(error),
             Verdict::Rewrite(command) if command.text() != Some(original.text.as_str()) => {
                 let detail = format!("{}: the forwarded text is not allowed here", Reason::HookRejected.message());
@@ -113,7 +114,14 @@ impl BeforeSend {
     }
 
     /// Calls the hook once, and applies the failure policy.
-    async fn ask(&self, record: &BeforeSendRecord, user: UserId, order: RequestHeader, message: Message, target: Option<u64>) -> Verdict {
+    async fn call_hook(
+        &self,
+        record: &BeforeSendRecord,
+        user: UserId,
+        order: RequestHeader,
+        message: Message,
+        target: Option<u64>,
+    ) -> Verdict {
         let response = self.call(record, user, order, &message, target).await;
         response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
             tracing::warn!(%error, "before-send hook failed");
@@ -150,8 +158,8 @@ impl BeforeSend {
     }
 }
 
-fn content(act: &RoomCommand) -> Option<Message> {
-    match act {
+fn content(command: &RoomCommand) -> Option<Message> {
+    match command {
         RoomCommand::Post { text, reply, origin: None } => Some(Message { text: text.clone(), reply: *reply, ..Message::default() }),
         RoomCommand::PostMessage(message) if message.encrypted.is_none() => Some((**message).clone()),
         RoomCommand::EditCustom { custom, .. } => Some(Message { custom: Some(custom.clone()), ..Message::default() }),

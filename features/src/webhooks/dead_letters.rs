@@ -87,7 +87,7 @@ impl Webhooks {
     }
 
     /// Returns false if the list is full.
-    pub(super) async fn set_aside(&self, id: IntegrationId, event: &Event, target: Option<u64>, status: u16) -> Result<bool, Error> {
+    pub(super) async fn add_dead_letter(&self, id: IntegrationId, event: &Event, target: Option<u64>, status: u16) -> Result<bool, Error> {
         let room = event.room;
         let seq = event.seq;
         let event = WebhookEventType::of(&event.body);

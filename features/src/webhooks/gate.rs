@@ -77,7 +77,7 @@ impl Gate {
         let is_enabled = self.hook.is_enabled();
         for submission in submissions {
             let queue = (submission.user, submission.header.room);
-            let has_content = submission.act.text().is_some() || matches!(submission.act, RoomCommand::EditCustom { .. });
+            let has_content = submission.command.text().is_some() || matches!(submission.command, RoomCommand::EditCustom { .. });
             let must_wait = (is_enabled && has_content) || self.queues.lock().contains_key(&queue);
             if !must_wait {
                 self.host.pass_on(submission);
@@ -103,20 +103,21 @@ impl Gate {
     }
 
     async fn process(self: Arc<Self>, submission: Submission, mut position: Position) {
-        let Submission { user, header, act, destination } = submission;
-        let edited = if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = act { Some(target) } else { None };
-        let (header, act, rejected) = match self.hook.review(user, header, &act).await {
-            Verdict::Allow => (header, act, None),
+        let Submission { user, header, command, destination } = submission;
+        let edited =
+            if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = command { Some(target) } else { None };
+        let (header, command, rejected) = match self.hook.review(user, header, &command).await {
+            Verdict::Allow => (header, command, None),
             Verdict::Rewrite(rewritten) => (header, rewritten, None),
-            Verdict::Reject(error) => (header.as_duplicate_check(), act, Some(rejection(error.code, error.detail))),
+            Verdict::Reject(error) => (header.as_duplicate_check(), command, Some(rejection(error.code, error.detail))),
         };
         if let Some(predecessor) = position.predecessor.take() {
             let _ = predecessor.await;
         }
         if rejected.is_none() && edited.is_none() {
-            return self.host.pass_on(Submission { user, header, act, destination });
+            return self.host.pass_on(Submission { user, header, command, destination });
         }
-        let (submission, response) = Submission::new(user, header, act);
+        let (submission, response) = Submission::new(user, header, command);
         self.host.pass_on(submission);
         drop(position);
         let result = match (response.await, rejected, edited) {

@@ -13,7 +13,7 @@ use crate::platform::rows;
 use crate::{Error, Host};
 
 /// Successes and failures are counted apart, so that a busy webhook's failures stay visible.
-const KEPT_PER_OUTCOME: usize = 100;
+const RETAINED_PER_OUTCOME: usize = 100;
 /// Part of the stored format.
 const SHARDS: u8 = 64;
 const FLUSH_EVERY: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ impl DeliveryLog {
         let mut unsaved = self.unsaved.lock();
         let deliveries = unsaved.entry(webhook).or_default();
         deliveries.push(delivery);
-        if deliveries.len() > 10 * KEPT_PER_OUTCOME {
+        if deliveries.len() > 10 * RETAINED_PER_OUTCOME {
             keep_latest(deliveries);
         }
     }
@@ -74,6 +74,6 @@ fn keep_latest(deliveries: &mut Vec<WebhookDelivery>) {
     deliveries.retain(|delivery| {
         let count = &mut counts[usize::from(delivery.error.is_some())];
         *count += 1;
-        *count <= KEPT_PER_OUTCOME
+        *count <= RETAINED_PER_OUTCOME
     });
 }

@@ -20,7 +20,7 @@ use crate::now_ms;
 /// Most changes are written by then.
 const FIRST_CHECK_MS: u64 = 200;
 /// A change that does not show after this long has failed, or was undone.
-const PATIENCE_MS: u64 = 60_000;
+const VISIBILITY_TIMEOUT_MS: u64 = 60_000;
 
 /// What is about to happen to an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,7 +153,7 @@ impl NoticeSender {
         let waited = now_ms().saturating_sub(notice.at);
         let account = host.records().fetch::<User>(User::key_of(user)).await?;
         let disabled = host.is_disabled(user).await?;
-        let is_overdue = waited > PATIENCE_MS;
+        let is_overdue = waited > VISIBILITY_TIMEOUT_MS;
         let is_due = match change {
             AccountChange::Created => true,
             AccountChange::Updated(before) => account.as_ref().is_some_and(|(_, version)| *version > before),
@@ -169,7 +169,7 @@ impl NoticeSender {
             return Ok(Some(json!({ "user": user, "name": account.name, "display": account.display, "disabled": disabled })));
         }
         if !is_overdue || !is_due && change == AccountChange::Erased {
-            self.0.notices.accounts.schedule(now_ms() + waited.clamp(FIRST_CHECK_MS, PATIENCE_MS), job.payload.clone()).await?;
+            self.0.notices.accounts.schedule(now_ms() + waited.clamp(FIRST_CHECK_MS, VISIBILITY_TIMEOUT_MS), job.payload.clone()).await?;
         }
         Ok(None)
     }

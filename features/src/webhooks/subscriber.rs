@@ -102,7 +102,7 @@ impl Subscriber {
             progress.refusals += 1;
             if stored.extra.dead_letter_after.is_some_and(|attempts| progress.refusals >= attempts) {
                 let _writing = self.dead_letter_lock.lock().await;
-                if self.webhooks.set_aside(record.webhook.id, first.event, first.part, status).await? {
+                if self.webhooks.add_dead_letter(record.webhook.id, first.event, first.part, status).await? {
                     return Ok(1);
                 }
             }

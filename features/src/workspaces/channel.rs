@@ -143,7 +143,7 @@ impl Reconciler<'_> {
         Ok(request.is_some_and(|(author, cmid)| author == UserId::SYSTEM && !cmid.as_bytes().starts_with(DELIBERATE)))
     }
 
-    async fn submit(&self, act: RoomCommand) -> Result<bool, Rejected> {
-        self.host.submit_if_present(self.channel, act).await
+    async fn submit(&self, command: RoomCommand) -> Result<bool, Rejected> {
+        self.host.submit_if_present(self.channel, command).await
     }
 }

@@ -58,7 +58,7 @@ impl Shop {
     }
 
     async fn connect(&self, user: UserId, index: u32) {
-        let connection = ConnectionId { lot: 0, generation: 0, index };
+        let connection = ConnectionId { worker: 0, generation: 0, index };
         let request = ConnectRequest { user, device: DeviceId::default(), login: LoginId::default(), connection, resume: Vec::new() };
         self.node.attach(request).await.unwrap();
     }
@@ -156,7 +156,7 @@ async fn a_customer_is_a_guest_outside_their_channels() {
     let settings = RoomSettings { name: "staff".into(), workspace: Some(shop.workspace), public: true, ..RoomSettings::default() };
     let creation = RoomCommand::Create { kind: RoomKind::Channel, settings, members: Vec::new() };
     let channel = RoomId(Uuid::now_v7());
-    let refusal = async |act: RoomCommand| submit(host, customer, channel, act).await.unwrap_err().0.code;
+    let refusal = async |command: RoomCommand| submit(host, customer, channel, command).await.unwrap_err().0.code;
 
     assert_eq!(refusal(creation.clone()).await, ErrorCode::Forbidden);
     submit(host, shop.agent, channel, creation).await.unwrap();

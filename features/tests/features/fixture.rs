@@ -44,7 +44,7 @@ impl Cluster {
 
     /// For tests that count store calls. The projector has no timer, so it runs only in `project` and `settle`.
     pub fn with_manual_projection(nodes: u64, connect: impl Fn() -> Store) -> Self {
-        Self::with_config(nodes, &Config { project_every: (NEVER, NEVER), ..Config::default() }, connect)
+        Self::with_config(nodes, &Config { projection_interval: (NEVER, NEVER), ..Config::default() }, connect)
     }
 
     fn with_config(nodes: u64, config: &Config, connect: impl Fn() -> Store) -> Self {
@@ -105,10 +105,10 @@ impl Cluster {
         self.submit(room, RoomCommand::Post { text: "hello".into(), reply: None, origin: None })
     }
 
-    fn submit(&self, room: RoomId, act: RoomCommand) -> u64 {
+    fn submit(&self, room: RoomId, command: RoomCommand) -> u64 {
         let owner = self.nodes.iter().find(|process| process.ring.is_local(slot_of(Kind::Room, room.as_bytes(), SLOTS))).unwrap();
         let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
-        owner.runtime.block_on(owner.host.submit(AUTHOR, room, cmid, act)).unwrap().seq
+        owner.runtime.block_on(owner.host.submit(AUTHOR, room, cmid, command)).unwrap().seq
     }
 }
 

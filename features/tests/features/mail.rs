@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::sync::{Arc, mpsc};
 
-use features::mail::{Letter, Mailer};
+use features::mail::{Email, Mailer};
 use features::now_ms;
 use features::personal::PersonalData;
 use schema::record::{JobIndex, JobRow, PasswordReset, Record, User};
@@ -85,7 +85,7 @@ fn queued_mail_is_encrypted_and_outlives_its_sender_but_not_its_link_or_account(
     let notifier = start_with_mailer(node, Some(mailer), &mut tasks);
     let next = || recipients.recv_timeout(DEADLINE).unwrap();
     assert_eq!(next(), "RCPT TO:<current@canary.test>");
-    let letter = Letter { subject: "Notice".into(), blocks: Vec::new(), unsubscribe: None };
+    let letter = Email { subject: "Notice".into(), blocks: Vec::new(), unsubscribe: None };
     node.runtime.block_on(notifier.queue_notice(UserId::from_bytes([9; 16]), "last@canary.test", &letter)).unwrap();
     assert_eq!(next(), "RCPT TO:<last@canary.test>");
 }

@@ -28,8 +28,8 @@ pub async fn user(host: &Host) -> UserId {
     user.id
 }
 
-pub async fn submit(host: &Host, user: UserId, room: RoomId, act: RoomCommand) -> Result<u64, Rejected> {
-    Ok(host.submit(user, room, derive_cmid(&[Uuid::now_v7().as_bytes()]), act).await?.seq)
+pub async fn submit(host: &Host, user: UserId, room: RoomId, command: RoomCommand) -> Result<u64, Rejected> {
+    Ok(host.submit(user, room, derive_cmid(&[Uuid::now_v7().as_bytes()]), command).await?.seq)
 }
 
 pub async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, Rejected> {
@@ -147,8 +147,8 @@ fn one_stranger_cannot_use_up_a_users_requests() {
         let workspace = Some(moderation.blocks.requests(target).await.unwrap()[0].room);
         for number in 0..=100 {
             let settings = RoomSettings { name: "Name".into(), workspace, ..RoomSettings::default() };
-            let act = RoomCommand::Create { kind: RoomKind::Channel, settings, members: vec![target] };
-            assert_eq!(submit(host, spammer, RoomId(Uuid::now_v7()), act).await.is_ok(), number < 100);
+            let command = RoomCommand::Create { kind: RoomKind::Channel, settings, members: vec![target] };
+            assert_eq!(submit(host, spammer, RoomId(Uuid::now_v7()), command).await.is_ok(), number < 100);
         }
         create(host, other, RoomKind::Group, &[target]).await.unwrap();
         assert_eq!(moderation.blocks.requests(target).await.unwrap().len(), 21);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use features::integrations::Registry;
-use features::mail::Letter;
+use features::mail::Email;
 use features::moderation::Blocks;
 use features::notify::{Config, Notifier};
 use features::push::{Failure, Gateway, Payload, PayloadKind, WebPush};
@@ -41,7 +41,7 @@ fn mail_waits_for_the_end_of_the_pause() {
     let mut tasks = JoinSet::new();
     let user =
         User { id: UserId::from_bytes([1; 16]), name: "ann".into(), display: "Ann".into(), admin: false, created_at: 0, last_seen: None };
-    let letter = Letter { subject: "Notice".into(), blocks: Vec::new(), unsubscribe: None };
+    let letter = Email { subject: "Notice".into(), blocks: Vec::new(), unsubscribe: None };
     node.runtime.block_on(async {
         let notifier = Notifier::start(node.host.clone(), Blocks::new(node.host.clone()), config, &mut tasks);
         node.host.records().store(&user, Expect::Any).await.unwrap();

@@ -50,11 +50,11 @@ impl Room {
         self.cluster.nodes[0].runtime.block_on(work)
     }
     /// The request claims to know no event, like a client that has been away.
-    fn send(&self, cmid: Cmid, act: RoomCommand) -> Result<Committed, ErrorCode> {
-        self.run(self.host().submit(OWNER, self.id, cmid, act)).map_err(|rejected| rejected.0.code)
+    fn send(&self, cmid: Cmid, command: RoomCommand) -> Result<Committed, ErrorCode> {
+        self.run(self.host().submit(OWNER, self.id, cmid, command)).map_err(|rejected| rejected.0.code)
     }
-    fn send_new(&self, act: RoomCommand) -> Committed {
-        self.send(Cmid(Uuid::now_v7()), act).unwrap()
+    fn send_new(&self, command: RoomCommand) -> Committed {
+        self.send(Cmid(Uuid::now_v7()), command).unwrap()
     }
     fn post_many(&self, count: usize) {
         for _ in 0..count / 100 {

@@ -39,7 +39,7 @@ async fn sixty_four_simultaneous_writers_all_succeed() {
 
 #[tokio::test]
 async fn a_write_with_an_unknown_outcome_is_applied_once() {
-    for faults in [vec![Fault::AnswerLost], vec![Fault::Never], vec![Fault::AnswerLost, Fault::Never]] {
+    for faults in [vec![Fault::ResponseLost], vec![Fault::Dropped], vec![Fault::ResponseLost, Fault::Dropped]] {
         let store = failing(faults);
         assert_eq!(append(&store, 1).await, Ok(()));
         assert_eq!(length(&store).await, 1);
@@ -48,7 +48,7 @@ async fn a_write_with_an_unknown_outcome_is_applied_once() {
 
 #[tokio::test]
 async fn a_store_that_never_answers_ends_the_loop() {
-    let store = failing(vec![Fault::Never; 100]);
+    let store = failing(vec![Fault::Dropped; 100]);
     assert!(matches!(append(&store, 1).await, Err(Error::Unknown(_))));
 }
 

@@ -117,7 +117,7 @@ fn names_are_limited_in_characters() {
     node.runtime.block_on(async {
         let owner = user(host).await;
         let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
-        let attempt = async |act: RoomCommand| submit(host, owner, room, act).await.err().map(|rejected| rejected.0.code);
+        let attempt = async |command: RoomCommand| submit(host, owner, room, command).await.err().map(|rejected| rejected.0.code);
         let set = |name: String, topic: String| RoomCommand::Settings { settings: RoomSettings { name, topic, ..RoomSettings::default() } };
         assert_eq!(attempt(set("x".repeat(80), "x".repeat(500))).await, None);
         assert_eq!(attempt(set("x".repeat(81), String::new())).await, Some(ErrorCode::TooLong));

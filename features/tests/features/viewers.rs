@@ -78,9 +78,9 @@ fn slow_mode_gives_a_viewer_one_change_of_text_and_one_of_custom_data() {
         for sender in [viewer, member] {
             let target = post(host, sender, room).await.unwrap();
             let custom = Custom::new(Default::default()).unwrap();
-            for act in [RoomCommand::Edit { target, text: "typo".into() }, RoomCommand::EditCustom { target, custom }] {
-                submit(host, sender, room.id, act.clone()).await.unwrap();
-                let refusal = submit(host, sender, room.id, act).await.err().map(|rejected| rejected.0);
+            for command in [RoomCommand::Edit { target, text: "typo".into() }, RoomCommand::EditCustom { target, custom }] {
+                submit(host, sender, room.id, command.clone()).await.unwrap();
+                let refusal = submit(host, sender, room.id, command).await.err().map(|rejected| rejected.0);
                 assert_eq!(refusal.is_some(), sender == viewer);
                 assert!(refusal.is_none_or(|it| it.message.starts_with("slow mode is on") && it.retry_after_ms > Some(3_000_000)));
             }

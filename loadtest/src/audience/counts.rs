@@ -51,7 +51,7 @@ impl Count {
             Self::Members => check_bytes(Options { members: true, ..options }).await,
             Self::Store => check_store(options).await,
         };
-        result.unwrap_or_else(|error| CheckResult { kept: false, said: format!("{error:#}") })
+        result.unwrap_or_else(|error| CheckResult { passed: false, summary: format!("{error:#}") })
     }
 }
 
@@ -60,8 +60,8 @@ async fn check_bytes(options: Options) -> Result<CheckResult> {
     let small = run(&Options { viewers: few, ..options.clone() }).await?.hubbub.bytes_per_viewer_and_message;
     let large = run(&Options { viewers: many, ..options }).await?.hubbub.bytes_per_viewer_and_message;
     let difference = (large - small).abs() * 100.0 / small.min(large);
-    let said = format!("{small:.1} bytes per message to each of {few}, and {large:.1} to each of {many}: {difference:.1}% apart");
-    Ok(CheckResult { kept: difference < DIFFERENCE_PERCENT_MAX, said })
+    let summary = format!("{small:.1} bytes per message to each of {few}, and {large:.1} to each of {many}: {difference:.1}% apart");
+    Ok(CheckResult { passed: difference < DIFFERENCE_PERCENT_MAX, summary })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,8 +85,8 @@ async fn check_store(options: Options) -> Result<CheckResult> {
         calls = subscribe(&session, options).await;
     }
     let calls = session.close(calls).await?;
-    let said = format!("{SUBSCRIPTIONS} subscriptions made {} writes and {} reads", calls.writes, calls.reads);
-    Ok(CheckResult { kept: is_within_limits(calls), said })
+    let summary = format!("{SUBSCRIPTIONS} subscriptions made {} writes and {} reads", calls.writes, calls.reads);
+    Ok(CheckResult { passed: is_within_limits(calls), summary })
 }
 
 /// Returns the store calls that subscribing to a new room and leaving it caused.

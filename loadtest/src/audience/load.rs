@@ -22,7 +22,7 @@ pub fn scenario(users: u32, rate: f64, viewers: u32, phases: &[Duration]) -> Res
         rate * 60.0
     );
     text.extend(phases.iter().map(|phase| format!("[[phase]]\nname = 'load'\nduration = '{}ms'\n", phase.as_millis())));
-    FullScenario::read(&text).map_err(|errors| anyhow!("{}", errors[0].what))
+    FullScenario::read(&text).map_err(|errors| anyhow!("{}", errors[0].message))
 }
 
 #[derive(Clone)]
@@ -43,7 +43,7 @@ impl Load {
     }
 
     pub fn without_users(mut self) -> Self {
-        self.scenario.people.users = 0;
+        self.scenario.population.users = 0;
         self.scenario.rooms.clear();
         self.prepared.accounts.clear();
         self.prepared.rooms.clear();
@@ -76,7 +76,7 @@ impl Load {
             // A deleted message differs from its earlier deliveries.
             integrity.wrong = 0;
         }
-        let problem = integrity.offences.first().map(|offence| offence.what.as_str()).or(integrity.unfinished.as_deref());
+        let problem = integrity.violations.first().map(|violation| violation.description.as_str()).or(integrity.unfinished.as_deref());
         ensure!(integrity.verdict_with(true) == Verdict::Green, "{}", problem.unwrap_or("a request was not answered"));
         ensure!(integrity.refused == 0, "{} posts were refused", integrity.refused);
         Ok((tally, report.generator.cpu_percent * f64::from(report.generator.workers), connected))

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::Options;
 use crate::measure::{ActionKind, Tally, ViewerAction};
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::judge::CPU_PERCENT_MAX;
 use crate::report::table::Table;
@@ -155,7 +155,7 @@ impl Participation {
             like_p99_ms: likes.from_intended.ms(0.99),
             accepted_posts: posts.done,
             refused_posts: posts.refused,
-            resent: likes.put_off + posts.put_off,
+            resent: likes.deferred + posts.deferred,
             bytes_per_viewer_and_second: tally.viewer_bytes as f64 / f64::from(run.viewers) / run.elapsed_s,
             peak_bytes_per_viewer_and_second: peak_bytes as f64 / f64::from(run.viewers),
             private_messages: private.of(ActionKind::Post).done,
@@ -184,9 +184,9 @@ pub struct FullReport {
 }
 
 impl Benchmark for FullReport {
-    fn figures(&self) -> Vec<Figure> {
+    fn metrics(&self) -> Vec<HeadlineMetric> {
         let rows = self.participation.iter().flat_map(Participation::rows);
-        self.audience.figures().into_iter().chain(rows.map(|(label, value)| Figure::cost(label, value, ""))).collect()
+        self.audience.metrics().into_iter().chain(rows.map(|(label, value)| HeadlineMetric::cost(label, value, ""))).collect()
     }
 }
 
@@ -218,9 +218,9 @@ const ROWS: [Row; 10] = [
 ];
 
 impl Benchmark for Report {
-    fn figures(&self) -> Vec<Figure> {
-        let ratio = self.cpu_ratio.map(|ratio| Figure::cost("CPU relative to the peer", ratio, "×"));
-        ROWS.iter().map(|(label, value)| Figure::cost(*label, value(&self.hubbub), "")).chain(ratio).collect()
+    fn metrics(&self) -> Vec<HeadlineMetric> {
+        let ratio = self.cpu_ratio.map(|ratio| HeadlineMetric::cost("CPU relative to the peer", ratio, "×"));
+        ROWS.iter().map(|(label, value)| HeadlineMetric::cost(*label, value(&self.hubbub), "")).chain(ratio).collect()
     }
 }
 

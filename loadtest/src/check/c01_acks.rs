@@ -8,15 +8,15 @@ use crate::client::request::matches_event;
 
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     for (key, _, _, seq) in index.acks() {
-        let record = &index.asked[&key];
+        let record = &index.submitted[&key];
         let what = format!("{} acknowledged at {}", request(key.cmid), name(key.room, seq));
         match index.event(key.room, seq) {
             None if !index.run.rooms.contains_key(&key.room) => violations.push(format!("{what}: the room's final log is missing")),
             None => violations.push(format!("{what}: missing from the final log")),
             Some(event) if event.cmid != key.cmid => violations.push(format!("{what}: the final log has {} there", request(event.cmid))),
             Some(event) if event.user != record.user => violations.push(format!("{what}: the final log has author {}", event.user)),
-            Some(event) if event.body != EventBody::Erased && !matches_event(&record.act, record.user, &event.body) => {
-                violations.push(format!("{what}: requested {:?}, stored {:?}", record.act, event.body));
+            Some(event) if event.body != EventBody::Erased && !matches_event(&record.command, record.user, &event.body) => {
+                violations.push(format!("{what}: requested {:?}, stored {:?}", record.command, event.body));
             }
             Some(_) => {}
         }

@@ -11,11 +11,11 @@ pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     for (room, log) in &index.run.rooms {
         for event in log.events.iter().filter(|event| event.seq > log.base) {
             let what = format!("{} ({})", name(*room, event.seq), request(event.cmid));
-            let Some(record) = index.asked.get(&RequestKey { room: *room, cmid: event.cmid }) else {
+            let Some(record) = index.submitted.get(&RequestKey { room: *room, cmid: event.cmid }) else {
                 violations.push(format!("{what} is in the final log but was never requested"));
                 continue;
             };
-            let refused = record.answers.iter().find_map(|response| match response.is {
+            let refused = record.answers.iter().find_map(|response| match response.kind {
                 // These two codes do not reveal whether an earlier attempt was committed.
                 ResponseKind::Refused(ErrorCode::IdConflict | ErrorCode::ExpiredId) | ResponseKind::Acked(_) => None,
                 ResponseKind::Refused(code) => Some(code),
@@ -23,11 +23,11 @@ pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
             if let Some(code) = refused {
                 violations.push(format!("{what} is in the final log but was refused: {}", code.text()));
             } else if event.body != EventBody::Erased
-                && (event.user != record.user || !matches_event(&record.act, record.user, &event.body))
+                && (event.user != record.user || !matches_event(&record.command, record.user, &event.body))
             {
                 violations.push(format!(
                     "{what}: {} requested {:?}, the final log has {:?} by {}",
-                    record.user, record.act, event.body, event.user
+                    record.user, record.command, event.body, event.user
                 ));
             }
         }

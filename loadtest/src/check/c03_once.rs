@@ -4,7 +4,7 @@ use super::Tolerances;
 use super::index::{Index, request};
 
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
-    for (key, seqs) in index.landed.iter().filter(|(_, seqs)| seqs.len() > 1) {
+    for (key, seqs) in index.committed.iter().filter(|(_, seqs)| seqs.len() > 1) {
         violations.push(format!("{} is duplicated in room {} at seqs {seqs:?}", request(key.cmid), key.room));
     }
 }

@@ -17,7 +17,7 @@ pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     }
     for observation in index.observations() {
         let room = observation.room;
-        let seen = observation.seen;
+        let seen = observation.event;
         let agreed = first.entry((room, seen.seq)).or_insert(seen);
         let same_body = agreed.digest == seen.digest || agreed.erased || seen.erased;
         if agreed.cmid != seen.cmid || agreed.user != seen.user || !same_body {
@@ -40,11 +40,11 @@ mod tests {
     fn detects_devices_that_saw_different_bodies() {
         let mut corrupted = false;
         let script = Script::valid().edited(|entry| {
-            if let Entry::Delivered { seen, .. } = entry
-                && seen.seq == 3
+            if let Entry::Delivered { event, .. } = entry
+                && event.seq == 3
                 && !std::mem::replace(&mut corrupted, true)
             {
-                seen.digest ^= 1;
+                event.digest ^= 1;
             }
         });
         script.assert_violates(Rule::C4);

@@ -90,18 +90,18 @@ fn check_device(index: &Index<'_>, device: &Device, violations: &mut Vec<String>
                 }
             }
             Entry::Lost {} => rooms.values_mut().for_each(|progress| progress.next = ExpectedSeq::Any),
-            Entry::Delivered { room, seen } => {
+            Entry::Delivered { room, event: events } => {
                 let progress = rooms.entry(*room).or_default();
                 let expected = progress.next;
-                if !progress.delivered(seen.seq) {
+                if !progress.delivered(events.seq) {
                     let expected = match expected {
                         ExpectedSeq::Exactly(expected) | ExpectedSeq::UpTo(expected) => expected,
                         ExpectedSeq::Any => 0,
                     };
-                    violations.push(format!("{} was delivered to device {}, expected {expected}", name(*room, seen.seq), device.device));
+                    violations.push(format!("{} was delivered to device {}, expected {expected}", name(*room, events.seq), device.device));
                 }
                 // A user who is removed and rejoins starts afresh.
-                if index.event(*room, seen.seq).is_some_and(|event| event.body.removed() == Some(device.user)) {
+                if index.event(*room, events.seq).is_some_and(|event| event.body.removed() == Some(device.user)) {
                     rooms.remove(room);
                 }
             }
@@ -115,10 +115,10 @@ fn check_device(index: &Index<'_>, device: &Device, violations: &mut Vec<String>
                 progress.next = ExpectedSeq::Exactly(to + 1);
             }
             Entry::Behind { room, .. } => rooms.entry(*room).or_default().next = ExpectedSeq::Any,
-            Entry::Page { room, fill, seen, .. } => {
+            Entry::Page { room, fill, events, .. } => {
                 let progress = rooms.entry(*room).or_default();
                 if *fill {
-                    seen.iter().for_each(|it| progress.add(it.seq, it.seq));
+                    events.iter().for_each(|it| progress.add(it.seq, it.seq));
                 }
             }
             Entry::End { have, .. } => check_final_state(index, device, have, &rooms, violations),

@@ -6,7 +6,7 @@ use super::index::{Index, highest_before, name, request};
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     let acked = index.acked_until(None);
     for (key, _, _, seq) in index.acks() {
-        let before = highest_before(acked.get(&key.room), index.asked[&key].sent_us);
+        let before = highest_before(acked.get(&key.room), index.submitted[&key].sent_us);
         if before >= seq {
             let what = name(key.room, seq);
             violations.push(format!("{} landed at {what}, sent after seq {before} had been acknowledged", request(key.cmid)));

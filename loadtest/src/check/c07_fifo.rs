@@ -12,9 +12,9 @@ type CommittedRequest = (usize, u64, Cmid);
 
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     let mut by_device: HashMap<(usize, RoomId), Vec<CommittedRequest>> = HashMap::new();
-    for (key, seqs) in &index.landed {
-        if let Some(record) = index.asked.get(key) {
-            by_device.entry((record.device, key.room)).or_default().push((record.place, seqs[0], key.cmid));
+    for (key, seqs) in &index.committed {
+        if let Some(record) = index.submitted.get(key) {
+            by_device.entry((record.device, key.room)).or_default().push((record.position, seqs[0], key.cmid));
         }
     }
     for ((_, room), mut requests) in by_device {

@@ -28,16 +28,16 @@ pub fn check(index: &Index<'_>, tolerances: Tolerances, violations: &mut Vec<Str
                         ));
                     }
                 }
-                Entry::Page { room, asked, from, to, head, seen, .. } => {
-                    if *head < min_head(room, *asked) {
+                Entry::Page { room, requested, from, to, head, events, .. } => {
+                    if *head < min_head(room, *requested) {
                         violations.push(format!(
                             "device {} read a page with the stale head {}; later events were already acknowledged",
                             device.device,
                             name(*room, *head)
                         ));
                     }
-                    let is_consistent = seen.iter().map(|it| it.seq).eq(*from..=*to) && *to <= *head;
-                    if !seen.is_empty() && !is_consistent {
+                    let is_consistent = events.iter().map(|it| it.seq).eq(*from..=*to) && *to <= *head;
+                    if !events.is_empty() && !is_consistent {
                         violations
                             .push(format!("device {} read an inconsistent page {from}..={to} of room {room}, head {head}", device.device));
                     }
@@ -72,8 +72,8 @@ mod tests {
     #[test]
     fn detects_a_page_with_a_gap() {
         let script = Script::valid().edited(|entry| {
-            if let Entry::Page { seen, .. } = entry {
-                seen.remove(1);
+            if let Entry::Page { events, .. } = entry {
+                events.remove(1);
             }
         });
         script.assert_violates(Rule::C8);

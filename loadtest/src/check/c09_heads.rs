@@ -29,8 +29,8 @@ fn check_device(device: &Device, violations: &mut Vec<String>) {
                     check_response(&mut known, device, (it.room, it.seq), hello_us, at_us, violations);
                 }
             }
-            Entry::Page { room, asked, head, .. } => check_response(&mut known, device, (*room, *head), *asked, at_us, violations),
-            Entry::Delivered { room, seen } => learn(&mut known, *room, seen.seq, at_us),
+            Entry::Page { room, requested, head, .. } => check_response(&mut known, device, (*room, *head), *requested, at_us, violations),
+            Entry::Delivered { room, event } => learn(&mut known, *room, event.seq, at_us),
             Entry::Acked { room, seq: Some(seq), .. } => learn(&mut known, *room, *seq, at_us),
             Entry::Joined { room, head } | Entry::Behind { room, head } => learn(&mut known, *room, *head, at_us),
             Entry::Gap { room, to, .. } => learn(&mut known, *room, *to, at_us),

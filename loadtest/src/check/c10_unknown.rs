@@ -9,15 +9,15 @@ use crate::history::RequestKey;
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     let mut seen_at: HashMap<RequestKey, BTreeSet<u64>> = HashMap::new();
     for observation in index.observations() {
-        let key = RequestKey { room: observation.room, cmid: observation.seen.cmid };
-        seen_at.entry(key).or_default().insert(observation.seen.seq);
+        let key = RequestKey { room: observation.room, cmid: observation.event.cmid };
+        seen_at.entry(key).or_default().insert(observation.event.seq);
     }
-    for (key, record) in &index.asked {
-        let responses: Vec<_> = record.answers.iter().map(|response| response.is).collect();
+    for (key, record) in &index.submitted {
+        let responses: Vec<_> = record.answers.iter().map(|response| response.kind).collect();
         if responses.windows(2).any(|pair| pair[0] != pair[1]) {
             violations.push(format!("{} received conflicting responses: {responses:?}", request(key.cmid)));
         }
-        let committed = index.landed.get(key).map_or(&[][..], Vec::as_slice);
+        let committed = index.committed.get(key).map_or(&[][..], Vec::as_slice);
         let seen = seen_at.remove(key).unwrap_or_default();
         if seen.iter().any(|seq| !committed.contains(seq)) {
             violations.push(format!("{} was seen at {seen:?} and is in the final log at {committed:?}", request(key.cmid)));

@@ -42,7 +42,7 @@ fn find_absences(index: &Index<'_>) -> HashMap<(RoomId, UserId), Vec<Absence>> {
 fn check_device(device: &Device, absences: &HashMap<(RoomId, UserId), Vec<Absence>>, violations: &mut Vec<String>) {
     let mut known_heads: HashMap<RoomId, u64> = HashMap::new();
     for line in &device.lines {
-        let (room, head, seen) = match &line.1 {
+        let (room, head, events) = match &line.1 {
             Entry::Ready { heads } => {
                 for it in heads {
                     let head = known_heads.entry(it.room).or_default();
@@ -51,14 +51,14 @@ fn check_device(device: &Device, absences: &HashMap<(RoomId, UserId), Vec<Absenc
                 continue;
             }
             Entry::Joined { room, head } => (*room, *head, [].as_slice()),
-            Entry::Delivered { room, seen } => (*room, seen.seq, std::slice::from_ref(seen)),
-            Entry::Page { room, head, seen, .. } => (*room, *head, seen.as_slice()),
+            Entry::Delivered { room, event: events } => (*room, events.seq, std::slice::from_ref(events)),
+            Entry::Page { room, head, events, .. } => (*room, *head, events.as_slice()),
             _ => continue,
         };
         let Some(periods) = absences.get(&(room, device.user)) else { continue };
         let known = known_heads.entry(room).or_default();
         *known = (*known).max(head);
-        for seq in seen.iter().map(|it| it.seq) {
+        for seq in events.iter().map(|it| it.seq) {
             let knows_rejoin = |absence: &Absence| absence.rejoined.is_some_and(|rejoin| *known >= rejoin);
             let hidden =
                 |absence: &&Absence| seq > absence.from && absence.rejoined.is_none_or(|rejoin| seq < rejoin) && !knows_rejoin(absence);

@@ -23,9 +23,9 @@ pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     }
     for device in &index.run.devices {
         for line in &device.lines {
-            let Entry::Page { room, asked, seen, .. } = &line.1 else { continue };
-            for it in seen.iter().filter(|it| !it.erased) {
-                if erased.get(&(*room, it.seq)).is_some_and(|at_us| at_us < asked) {
+            let Entry::Page { room, requested, events, .. } = &line.1 else { continue };
+            for it in events.iter().filter(|it| !it.erased) {
+                if erased.get(&(*room, it.seq)).is_some_and(|at_us| at_us < requested) {
                     violations.push(format!("device {} read {} after it was erased", device.device, name(*room, it.seq)));
                 }
             }

@@ -11,26 +11,26 @@ use crate::history::{Device, Entry, Line, ObservedEvent, RequestKey, Run};
 pub struct Index<'a> {
     pub run: &'a Run,
     /// Every request of the run.
-    pub asked: HashMap<RequestKey, RequestRecord>,
+    pub submitted: HashMap<RequestKey, RequestRecord>,
     /// The seqs at which each request appears in the final logs.
-    pub landed: HashMap<RequestKey, Vec<u64>>,
+    pub committed: HashMap<RequestKey, Vec<u64>>,
 }
 
 pub struct RequestRecord {
     pub device: usize,
     pub user: UserId,
-    pub act: RoomCommand,
+    pub command: RoomCommand,
     /// When the request was first sent.
     pub sent_us: u64,
     /// The request's position in its device's send order.
-    pub place: usize,
+    pub position: usize,
     pub answers: Vec<Response>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Response {
     pub at_us: u64,
-    pub is: ResponseKind,
+    pub kind: ResponseKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl RequestRecord {
     }
     /// Returns the time and seq of each acknowledgement.
     pub fn acks(&self) -> impl Iterator<Item = (u64, Option<u64>)> {
-        self.answers.iter().filter_map(|response| match response.is {
+        self.answers.iter().filter_map(|response| match response.kind {
             ResponseKind::Acked(seq) => Some((response.at_us, seq)),
             ResponseKind::Refused(_) => None,
         })
@@ -56,29 +56,29 @@ impl RequestRecord {
 pub struct Observation<'a> {
     pub device: &'a Device,
     pub room: RoomId,
-    pub seen: ObservedEvent,
+    pub event: ObservedEvent,
 }
 
 impl<'a> Index<'a> {
     pub fn of(run: &'a Run) -> Self {
-        let mut asked: HashMap<RequestKey, RequestRecord> = HashMap::new();
+        let mut submitted: HashMap<RequestKey, RequestRecord> = HashMap::new();
         for (number, device) in run.devices.iter().enumerate() {
             let mut sent = 0;
             for line in &device.lines {
-                let (key, is) = match &line.1 {
+                let (key, kind) = match &line.1 {
                     Entry::Sent { request } => {
-                        let Some((header, act)) = request::parts(request) else { continue };
+                        let Some((header, command)) = request::parts(request) else { continue };
                         let key = RequestKey { room: header.room, cmid: header.cmid };
                         let user = device.user;
                         let sent_us = line.0;
-                        let place = sent;
+                        let position = sent;
                         sent += 1;
-                        asked.entry(key).or_insert_with(|| RequestRecord {
+                        submitted.entry(key).or_insert_with(|| RequestRecord {
                             device: number,
                             user,
-                            act,
+                            command,
                             sent_us,
-                            place,
+                            position,
                             answers: Vec::new(),
                         });
                         continue;
@@ -87,18 +87,18 @@ impl<'a> Index<'a> {
                     Entry::Refused { room, cmid, code } => (RequestKey { room: *room, cmid: *cmid }, ResponseKind::Refused(*code)),
                     _ => continue,
                 };
-                if let Some(record) = asked.get_mut(&key) {
-                    record.answers.push(Response { at_us: line.0, is });
+                if let Some(record) = submitted.get_mut(&key) {
+                    record.answers.push(Response { at_us: line.0, kind });
                 }
             }
         }
-        let mut landed: HashMap<RequestKey, Vec<u64>> = HashMap::new();
+        let mut committed: HashMap<RequestKey, Vec<u64>> = HashMap::new();
         for (room, log) in &run.rooms {
             for event in &log.events {
-                landed.entry(RequestKey { room: *room, cmid: event.cmid }).or_default().push(event.seq);
+                committed.entry(RequestKey { room: *room, cmid: event.cmid }).or_default().push(event.seq);
             }
         }
-        Self { run, asked, landed }
+        Self { run, submitted, committed }
     }
 
     pub fn event(&self, room: RoomId, seq: u64) -> Option<&'a Event> {
@@ -111,19 +111,21 @@ impl<'a> Index<'a> {
     pub fn observations(&self) -> impl Iterator<Item = Observation<'a>> {
         self.run.devices.iter().flat_map(|device| {
             device.lines.iter().flat_map(move |line| {
-                let (room, seen) = match &line.1 {
-                    Entry::Delivered { room, seen } => (*room, std::slice::from_ref(seen)),
-                    Entry::Page { room, seen, .. } => (*room, seen.as_slice()),
+                let (room, events) = match &line.1 {
+                    Entry::Delivered { room, event: events } => (*room, std::slice::from_ref(events)),
+                    Entry::Page { room, events, .. } => (*room, events.as_slice()),
                     _ => (RoomId::default(), [].as_slice()),
                 };
-                seen.iter().map(move |seen| Observation { device, room, seen: *seen })
+                events.iter().map(move |events| Observation { device, room, event: *events })
             })
         })
     }
 
     /// Returns `(request, device, time, seq)` for every ack that has a seq.
     pub fn acks(&self) -> impl Iterator<Item = (RequestKey, usize, u64, u64)> {
-        self.asked.iter().flat_map(|(key, record)| record.acks().filter_map(move |(at_us, seq)| Some((*key, record.device, at_us, seq?))))
+        self.submitted
+            .iter()
+            .flat_map(|(key, record)| record.acks().filter_map(move |(at_us, seq)| Some((*key, record.device, at_us, seq?))))
     }
 
     /// Returns for each room `(time, highest seq acknowledged so far)`, sorted by time. `only_device` restricts the acks to one device.

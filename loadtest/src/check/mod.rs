@@ -87,13 +87,13 @@ impl Default for Tolerances {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
     /// The violations, by rule.
-    pub found: Vec<(Rule, Vec<String>)>,
+    pub violations: Vec<(Rule, Vec<String>)>,
     pub devices: usize,
     /// The number of requests.
-    pub asked: usize,
+    pub submitted: usize,
     pub acked: usize,
     /// The number of times that a device observed an event.
-    pub sightings: usize,
+    pub observations: usize,
     pub events: usize,
 }
 
@@ -102,31 +102,31 @@ const PRINTED_VIOLATIONS_MAX: usize = 5;
 
 pub fn check(run: &Run, tolerances: Tolerances) -> Verdict {
     let index = Index::of(run);
-    let found = Rule::ALL.iter().map(|rule| (*rule, rule.apply(&index, tolerances))).filter(|(_, texts)| !texts.is_empty()).collect();
+    let violations = Rule::ALL.iter().map(|rule| (*rule, rule.apply(&index, tolerances))).filter(|(_, texts)| !texts.is_empty()).collect();
     Verdict {
-        found,
+        violations,
         devices: run.devices.len(),
-        asked: index.asked.len(),
-        acked: index.asked.values().filter(|record| record.is_acked()).count(),
-        sightings: index.observations().count(),
+        submitted: index.submitted.len(),
+        acked: index.submitted.values().filter(|record| record.is_acked()).count(),
+        observations: index.observations().count(),
         events: run.rooms.values().map(|room| room.events.len()).sum(),
     }
 }
 
 impl Verdict {
     pub fn is_clean(&self) -> bool {
-        self.found.is_empty()
+        self.violations.is_empty()
     }
     pub fn violates(&self, rule: Rule) -> bool {
-        self.found.iter().any(|(violated, _)| *violated == rule)
+        self.violations.iter().any(|(violated, _)| *violated == rule)
     }
 }
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { devices, asked, acked, sightings, events, .. } = self;
-        writeln!(f, "{devices} devices · {asked} requests, {acked} acknowledged · {sightings} observations of {events} events")?;
-        for (rule, texts) in &self.found {
+        let Self { devices, submitted, acked, observations, events, .. } = self;
+        writeln!(f, "{devices} devices · {submitted} requests, {acked} acknowledged · {observations} observations of {events} events")?;
+        for (rule, texts) in &self.violations {
             writeln!(f, "{rule:?} violated {} times: {}", texts.len(), rule.guarantee())?;
             texts.iter().take(PRINTED_VIOLATIONS_MAX).try_for_each(|text| writeln!(f, "  {text}"))?;
         }
@@ -142,6 +142,6 @@ mod tests {
     fn valid_run_of_two_devices_violates_no_rule() {
         let verdict = Script::valid().verdict();
         assert!(verdict.is_clean(), "{verdict}");
-        assert_eq!((verdict.devices, verdict.asked, verdict.acked), (2, 4, 4));
+        assert_eq!((verdict.devices, verdict.submitted, verdict.acked), (2, 4, 4));
     }
 }

@@ -127,12 +127,12 @@ impl Model {
         for role in [None, Some(Role::Member)] {
             let id = self.new_request_id();
             let head = self.script.log.len() as u64 + 1;
-            let act = if role.is_none() {
+            let command = if role.is_none() {
                 schema::client::RoomCommand::Kick { user: user(2) }
             } else {
                 schema::client::RoomCommand::Invite { user: user(2) }
             };
-            self.script.sent(1, id, act);
+            self.script.sent(1, id, command);
             self.script.logged(1, id, EventBody::Member { user: user(2), role, members: 2, previous: None });
             self.script.delivered(1, head);
             if role.is_none() {
@@ -181,7 +181,7 @@ proptest! {
     fn correct_history_passes(steps in prop::collection::vec(step(), 1..40)) {
         let (script, enough) = run_model(&steps);
         let verdict = script.verdict();
-        let violations: Vec<_> = verdict.found.iter().filter(|(rule, _)| *rule != Rule::Vacuity).collect();
+        let violations: Vec<_> = verdict.violations.iter().filter(|(rule, _)| *rule != Rule::Vacuity).collect();
         prop_assert!(violations.is_empty(), "{verdict}");
         prop_assert!(verdict.violates(Rule::Vacuity) != enough, "{verdict}");
     }
@@ -209,6 +209,6 @@ proptest! {
             event.at = event.seq;
         }
         let verdict = check(&script.run(), super::Tolerances::default());
-        prop_assert!(verdict.found.iter().any(|(rule, _)| *rule != Rule::Vacuity), "{steps:?}: {verdict}");
+        prop_assert!(verdict.violations.iter().any(|(rule, _)| *rule != Rule::Vacuity), "{steps:?}: {verdict}");
     }
 }

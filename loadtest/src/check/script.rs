@@ -64,9 +64,9 @@ impl Script {
         self.lines.push(Line(now, entry));
     }
 
-    pub fn sent(&mut self, device: u8, id: u8, act: RoomCommand) {
+    pub fn sent(&mut self, device: u8, id: u8, command: RoomCommand) {
         let header = schema::client::RequestHeader { id: 1, room: room(), cmid: cmid(id), after: 0, prev: None };
-        self.add(device, Entry::Sent { request: request::frame(header, act) });
+        self.add(device, Entry::Sent { request: request::frame(header, command) });
     }
     pub fn logged(&mut self, author: u8, id: u8, body: EventBody) {
         let seq = self.log.len() as u64 + 1;

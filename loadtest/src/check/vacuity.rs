@@ -4,8 +4,8 @@ use super::Tolerances;
 use super::index::Index;
 
 pub fn check(index: &Index<'_>, tolerances: Tolerances, violations: &mut Vec<String>) {
-    let sent = index.asked.len();
-    let acked = index.asked.values().filter(|record| record.is_acked()).count();
+    let sent = index.submitted.len();
+    let acked = index.submitted.values().filter(|record| record.is_acked()).count();
     if sent == 0 {
         violations.push("no requests were sent".to_owned());
     }

@@ -20,7 +20,7 @@ const FILL_RETRY_DELAY_US: u64 = 50_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The request was committed. `seq` is `None` if it changed nothing.
-    Landed {
+    Committed {
         seq: Option<u64>,
     },
     Refused(Refusal),
@@ -49,7 +49,7 @@ pub struct Effects {
     pub send: Vec<ClientEvent>,
     pub record: Vec<Entry>,
     /// Requests that reached their final outcome.
-    pub ended: Vec<(Cmid, Outcome)>,
+    pub finished: Vec<(Cmid, Outcome)>,
     pub pages: Vec<(u32, Result<History, Refusal>)>,
     /// The node asked the client to reconnect after this delay.
     pub reconnect_ms: Option<u32>,
@@ -72,7 +72,7 @@ pub struct Core {
     /// The number of events that the node pushed.
     pub delivered: u64,
     /// The number of pushed events that the device already had.
-    pub doubles: u64,
+    pub duplicates: u64,
     /// The number of rooms that the device dropped because reading their history was permanently refused.
     pub given_up: u64,
 }
@@ -91,7 +91,7 @@ impl Core {
             page_max: 200,
             heartbeat_ms: 30_000,
             delivered: 0,
-            doubles: 0,
+            duplicates: 0,
             given_up: 0,
         }
     }
@@ -124,8 +124,8 @@ impl Core {
         fx.send.push(handshake::hello(token, self.device, resume));
     }
 
-    pub fn submit(&mut self, now_us: u64, room: RoomId, cmid: Cmid, act: RoomCommand, fx: &mut Effects) {
-        self.outbox.push(room, cmid, act);
+    pub fn submit(&mut self, now_us: u64, room: RoomId, cmid: Cmid, command: RoomCommand, fx: &mut Effects) {
+        self.outbox.push(room, cmid, command);
         self.send_due(now_us, fx);
     }
 
@@ -236,7 +236,7 @@ impl Core {
         let log = self.rooms.entry(event.room).or_insert_with(|| RoomLog::after(start_seq));
         match log.offer(seen) {
             OfferResult::Next => {}
-            OfferResult::Double => self.doubles += 1,
+            OfferResult::Double => self.duplicates += 1,
             OfferResult::Ahead => self.fill(now_us, event.room, fx),
         }
         if event.body.removed() == Some(self.user) {
@@ -265,11 +265,11 @@ impl Core {
         }
         let Some((room, cmid)) = self.outbox.request_by_id(refusal.id) else { return };
         if refusal.code.is_temporary() {
-            fx.record.push(Entry::PutOff { room, cmid, code: refusal.code });
+            fx.record.push(Entry::Deferred { room, cmid, code: refusal.code });
             self.outbox.defer(refusal.id, now_us, refusal.retry_after_ms);
         } else if self.outbox.on_refused(room, cmid) {
             fx.record.push(Entry::Refused { room, cmid, code: refusal.code });
-            fx.ended.push((cmid, Outcome::Refused(refusal)));
+            fx.finished.push((cmid, Outcome::Refused(refusal)));
         }
     }
 
@@ -344,7 +344,7 @@ impl Core {
 
 fn record_commit(room: RoomId, cmid: Cmid, seq: Option<u64>, fx: &mut Effects) {
     fx.record.push(Entry::Acked { room, cmid, seq });
-    fx.ended.push((cmid, Outcome::Landed { seq }));
+    fx.finished.push((cmid, Outcome::Committed { seq }));
 }
 
 #[cfg(test)]

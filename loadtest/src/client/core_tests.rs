@@ -66,7 +66,7 @@ fn gaps_are_filled_from_history_and_merged_by_seq() {
     assert_eq!(receive(&mut core, ServerEvent::Gap(Gap { room: room(), from: 13, to: 14 })).1, ["history 2 after 12"]);
     receive(&mut core, ServerEvent::Event(event(15, 2, 115)));
     receive(&mut core, page(2, 13..=14, 15));
-    assert_eq!((core.last_seq(room()), core.doubles), (15, 0));
+    assert_eq!((core.last_seq(room()), core.duplicates), (15, 0));
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn own_event_resolves_a_request_that_is_not_in_flight() {
     let refusal = Refusal { retry_after_ms: Some(1000), ..Refusal::new(1, ErrorCode::Unavailable) };
     receive(&mut core, ServerEvent::Error(refusal));
     let (fx, _) = receive(&mut core, ServerEvent::Event(event(11, 1, 1)));
-    assert_eq!(fx.ended, [(cmid(1), Outcome::Landed { seq: Some(11) })]);
+    assert_eq!(fx.finished, [(cmid(1), Outcome::Committed { seq: Some(11) })]);
     assert_eq!(core.unanswered(), 0);
 }
 

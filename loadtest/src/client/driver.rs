@@ -21,7 +21,7 @@ pub(super) enum Command {
     Submit {
         room: RoomId,
         cmid: Cmid,
-        act: RoomCommand,
+        command: RoomCommand,
         reply: oneshot::Sender<Outcome>,
     },
     Page {
@@ -226,7 +226,7 @@ impl Driver {
         let now_us = self.clock.now_us();
         match command {
             None => return Some(Disconnect::Dropped),
-            Some(Command::Submit { room, cmid, act, reply }) => {
+            Some(Command::Submit { room, cmid, command: act, reply }) => {
                 self.outcomes.insert(cmid, reply);
                 self.core.submit(now_us, room, cmid, act, fx);
             }
@@ -258,7 +258,7 @@ impl Driver {
         if let Some(socket) = socket {
             fx.send.iter().for_each(|event| socket.push(event));
         }
-        for (cmid, outcome) in fx.ended {
+        for (cmid, outcome) in fx.finished {
             if let Some(reply) = self.outcomes.remove(&cmid) {
                 reply.send(outcome).ok();
             }

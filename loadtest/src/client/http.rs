@@ -55,7 +55,7 @@ impl Target {
         stream.set_nodelay(true).map_err(Error::Connect)?;
         match self.tls {
             Some(tls) => Stream::secure(stream, tls).await.map_err(|error| match error.kind() {
-                ErrorKind::InvalidData => Error::Secure(error),
+                ErrorKind::InvalidData => Error::Tls(error),
                 // A node closes the connections that exceed its handshake rate.
                 _ => Error::Lost(error),
             }),
@@ -126,7 +126,7 @@ impl Api {
     /// Calls any route. `body` is JSON.
     pub async fn call<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Bytes>) -> Result<T, Error> {
         let body = self.send(method, path, body.map(|body| (JSON, body)), None).await?;
-        from_json(&body).map_err(|error| Error::Answer { path: path.to_owned(), reason: error.0 })
+        from_json(&body).map_err(|error| Error::Response { path: path.to_owned(), reason: error.0 })
     }
 
     /// Returns the response's bytes. `body` has a content type, and `key` is an idempotency key.

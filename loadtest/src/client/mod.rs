@@ -47,7 +47,7 @@ pub enum Error {
     #[error("cannot connect to the node: {0}")]
     Connect(io::Error),
     #[error("TLS verification of the node failed: {0}")]
-    Secure(io::Error),
+    Tls(io::Error),
     #[error("the connection was lost: {0}")]
     Lost(io::Error),
     #[error("HTTP: {0}")]
@@ -58,19 +58,19 @@ pub enum Error {
     Problem(Box<Problem>),
     /// The response body could not be decoded.
     #[error("cannot decode the response from {path}: {reason}")]
-    Answer { path: String, reason: String },
+    Response { path: String, reason: String },
     #[error("cannot decode an event: {0}")]
     Event(String),
     /// The node violated the WebSocket protocol.
     #[error(transparent)]
-    Breach(#[from] frame::ProtocolError),
+    Protocol(#[from] frame::ProtocolError),
     #[error("the node closed the connection with {0}, which forbids reconnecting")]
     Closed(u16),
     #[error("the request was refused: {0}")]
     Refused(String),
     /// A history page had seq `came` where `due` was expected.
-    #[error("a page of room {room} has seq {came}, expected {due}")]
-    Hole { room: RoomId, due: u64, came: u64 },
+    #[error("a page of room {room} has seq {received}, expected {expected}")]
+    Hole { room: RoomId, expected: u64, received: u64 },
     #[error("cannot write the history: {0}")]
     History(io::Error),
     #[error("the client has stopped")]
@@ -144,23 +144,23 @@ impl Client {
     }
 
     /// Queues an ordered request in the outbox. The receiver gets its final outcome.
-    pub async fn submit(&self, room: RoomId, act: RoomCommand) -> Result<oneshot::Receiver<Outcome>, Error> {
-        if matches!(act, RoomCommand::EditCustom { .. } | RoomCommand::UpdateSettings(_)) {
+    pub async fn submit(&self, room: RoomId, command: RoomCommand) -> Result<oneshot::Receiver<Outcome>, Error> {
+        if matches!(command, RoomCommand::EditCustom { .. } | RoomCommand::UpdateSettings(_)) {
             return Err(Error::Refused("this command has only a REST route".to_owned()));
         }
-        if matches!(act, RoomCommand::SetAccess(_)) {
+        if matches!(command, RoomCommand::SetAccess(_)) {
             return Err(Error::Refused("a room's access is set through REST".to_owned()));
         }
         let (reply, receiver) = oneshot::channel();
         let cmid = Cmid(Uuid::now_v7());
-        self.command(Command::Submit { room, cmid, act, reply }).await?;
+        self.command(Command::Submit { room, cmid, act: command, reply }).await?;
         Ok(receiver)
     }
 
     /// Submits a request and waits for its outcome. A permanent refusal is an error.
-    pub async fn request(&self, room: RoomId, act: RoomCommand) -> Result<Option<u64>, Error> {
-        match self.submit(room, act).await?.await.map_err(|_| Error::Ended)? {
-            Outcome::Landed { seq } => Ok(seq),
+    pub async fn request(&self, room: RoomId, command: RoomCommand) -> Result<Option<u64>, Error> {
+        match self.submit(room, command).await?.await.map_err(|_| Error::Ended)? {
+            Outcome::Committed { seq } => Ok(seq),
             Outcome::Refused(refusal) => Err(Error::Refused(format!("{}: {}", refusal.code.text(), refusal.message))),
         }
     }

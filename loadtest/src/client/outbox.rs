@@ -33,7 +33,7 @@ struct Queue {
 #[derive(Debug)]
 struct Item {
     cmid: Cmid,
-    act: RoomCommand,
+    command: RoomCommand,
     /// `after` and `prev`, set when the request is first sent.
     fixed: Option<(u64, Option<Cmid>)>,
     in_flight: bool,
@@ -58,8 +58,8 @@ impl Outbox {
         id
     }
 
-    pub fn push(&mut self, room: RoomId, cmid: Cmid, act: RoomCommand) {
-        let item = Item { cmid, act, fixed: None, in_flight: false, seen: None };
+    pub fn push(&mut self, room: RoomId, cmid: Cmid, command: RoomCommand) {
+        let item = Item { cmid, command, fixed: None, in_flight: false, seen: None };
         self.rooms.entry(room).or_default().items.push_back(item);
     }
 
@@ -90,7 +90,7 @@ impl Outbox {
                     next_id = next_id.checked_add(1).unwrap_or(1);
                     item.in_flight = true;
                     self.in_flight.insert(header.id, (*room, item.cmid));
-                    out.push(request::frame(header, item.act.clone()));
+                    out.push(request::frame(header, item.command.clone()));
                 }
                 if item.seen.is_none() {
                     prev = Some(item.cmid);

@@ -6,9 +6,9 @@ use schema::{ClientEvent, EventBody, UserId};
 /// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
 ///
 /// Panics on a command that has only a REST route.
-pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
+pub fn frame(header: RequestHeader, command: RoomCommand) -> ClientEvent {
     let RequestHeader { id, room, cmid, after, prev } = header;
-    match act {
+    match command {
         RoomCommand::Post { text, reply, origin: _ } => ClientEvent::Post(client::Post {
             id,
             room,
@@ -63,8 +63,8 @@ pub fn parts(frame: &ClientEvent) -> Option<(RequestHeader, RoomCommand)> {
 }
 
 /// Whether `body` is the event that `act` from `sender` must produce.
-pub fn matches_event(act: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
-    match (act, body) {
+pub fn matches_event(command: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
+    match (command, body) {
         (RoomCommand::Post { text, reply, origin }, EventBody::Message(m)) => m.text == *text && m.reply == *reply && m.origin == *origin,
         (RoomCommand::Edit { target, text }, EventBody::Edit { target: at, text: now, .. }) => target == at && text == now,
         (RoomCommand::Delete { target, .. }, EventBody::Delete { target: at, .. }) => target == at,
@@ -85,7 +85,7 @@ pub fn matches_event(act: &RoomCommand, sender: UserId, body: &EventBody) -> boo
         (RoomCommand::SetAccess(access), EventBody::AccessChanged(now)) => access == now,
         (RoomCommand::DeleteRoom, EventBody::RoomDeleted { .. }) => true,
         (RoomCommand::EnableEncryption | RoomCommand::AnnounceDevices { .. } | RoomCommand::EditEncrypted { .. }, _) => {
-            act.produces(sender, body)
+            command.produces(sender, body)
         }
         _ => false,
     }

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::LocalCluster;
 use crate::process::{self, MachineTicks};
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::run::START_DELAY_US;
 use crate::scenario::{Phase, warm_up_us};
 
@@ -48,25 +48,25 @@ impl CpuSnapshot {
     }
 
     /// Returns the mean use since `before`, in cores. A node that was added in between counts in full, and one that exited is left out.
-    pub fn figures_since(&self, before: &Self) -> Vec<Figure> {
+    pub fn metrics_since(&self, before: &Self) -> Vec<HeadlineMetric> {
         let elapsed_us = self.taken_at.duration_since(before.taken_at).as_micros().max(1) as f64;
-        let figure = |name: &str, used_us: u64| Figure::cost(name, used_us as f64 / elapsed_us, "cores");
+        let metric = |name: &str, used_us: u64| HeadlineMetric::cost(name, used_us as f64 / elapsed_us, "cores");
         let node_us = |(pid, us): (&u32, &u64)| us.saturating_sub(before.nodes_us.get(pid).copied().unwrap_or(0));
         let nodes_us: Vec<u64> = self.nodes_us.iter().map(node_us).collect();
-        let mut figures = Vec::new();
+        let mut metrics = Vec::new();
         if let Some(busiest_us) = nodes_us.iter().max() {
-            figures.push(figure("nodes CPU", nodes_us.iter().sum()).with_detail(format!("sum of {} running", nodes_us.len())));
-            figures.push(figure("busiest node CPU", *busiest_us));
+            metrics.push(metric("nodes CPU", nodes_us.iter().sum()).with_detail(format!("sum of {} running", nodes_us.len())));
+            metrics.push(metric("busiest node CPU", *busiest_us));
         }
         if let Some((now_us, before_us)) = self.store_us.zip(before.store_us) {
-            figures.push(figure("store CPU", now_us.saturating_sub(before_us)));
+            metrics.push(metric("store CPU", now_us.saturating_sub(before_us)));
         }
         if self.machine.total > 0 {
             let busy_us = self.machine.busy.saturating_sub(before.machine.busy) * 1_000_000 / rustix::param::clock_ticks_per_second();
             let detail = format!("{:.0} % of all cores", self.machine_percent_since(before));
-            figures.push(figure("machine CPU", busy_us).with_detail(detail));
+            metrics.push(metric("machine CPU", busy_us).with_detail(detail));
         }
-        figures
+        metrics
     }
 
     /// How busy all the machine's cores were since `before`.
@@ -94,8 +94,8 @@ mod tests {
             store_us: Some(1_250_000),
             machine: MachineTicks { busy: 3 * second, total: 5 * second },
         };
-        let figures = after.figures_since(&before);
-        let values: Vec<_> = figures.iter().map(|figure| (figure.name.as_str(), figure.value)).collect();
+        let metrics = after.metrics_since(&before);
+        let values: Vec<_> = metrics.iter().map(|metric| (metric.name.as_str(), metric.value)).collect();
         assert_eq!(values, [("nodes CPU", 0.75), ("busiest node CPU", 0.5), ("store CPU", 0.125), ("machine CPU", 1.5)]);
         assert_eq!(after.machine_percent_since(&before), 75.0);
     }

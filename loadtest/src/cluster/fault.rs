@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{LocalCluster, Member, POLL_INTERVAL, STORE_HOST};
 use crate::process;
-use crate::scenario::{Fault, FaultKind, Which};
+use crate::scenario::{Fault, FaultKind, FaultTarget};
 
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -16,7 +16,7 @@ impl LocalCluster {
     /// `fault_index` is the number of earlier faults. It rotates the target node.
     pub async fn inject(&self, fault: &Fault, fault_index: usize) -> Result<()> {
         let members = self.members();
-        let duration = fault.away.duration();
+        let duration = fault.duration.duration();
         let node = match fault.node {
             Which::Turn => members.get(fault_index % members.len().max(1)).cloned(),
             Which::Leader => Some(self.leader().await?),
@@ -69,9 +69,9 @@ impl LocalCluster {
         let position = hosts.iter().position(|host| *host == node.host).unwrap_or_default();
         match fault.kind {
             FaultKind::Split => others.clone().try_for_each(|other| net.partition(node.host, other))?,
-            FaultKind::Deaf => others.clone().try_for_each(|other| net.set_loss(other, node.host, 100))?,
-            FaultKind::Mute => others.clone().try_for_each(|other| net.set_loss(node.host, other, 100))?,
-            FaultKind::Alone => others.clone().chain([STORE_HOST]).try_for_each(|other| net.partition(node.host, other))?,
+            FaultKind::DropIncoming => others.clone().try_for_each(|other| net.set_loss(other, node.host, 100))?,
+            FaultKind::DropOutgoing => others.clone().try_for_each(|other| net.set_loss(node.host, other, 100))?,
+            FaultKind::Isolated => others.clone().chain([STORE_HOST]).try_for_each(|other| net.partition(node.host, other))?,
             FaultKind::Between => net.partition(node.host, hosts[(position + 1) % hosts.len()])?,
             FaultKind::Ring => {
                 ensure!(hosts.len() > 3, "a ring of {} nodes is fully connected; start more nodes", hosts.len());

@@ -122,7 +122,7 @@ impl LocalCluster {
         // The cache belongs to the store process, which has no configuration file.
         let cache = spec.keys.iter().filter(|(section, key, _)| section == "store" && key == "cache_bytes");
         let environment = cache.map(|(_, _, bytes)| ("HUBBUB_STORE_CACHE_BYTES", bytes.replace('_', ""))).collect();
-        let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment };
+        let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), command_prefix: prefix, environment };
         let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
         let binary = binary.to_owned();
         let folder = folder.to_owned();
@@ -207,8 +207,8 @@ impl LocalCluster {
         if let Some(net) = &self.net {
             let at = |port| SocketAddr::from((Net::address(host), port));
             (launch.http, launch.admin, listen) = (at(8080), at(9090), at(PEER_PORT));
-            launch.within = net.exec_prefix(host);
-            launch.within.extend(defect::IGNORE_SIGXFSZ.map(str::to_owned));
+            launch.command_prefix = net.exec_prefix(host);
+            launch.command_prefix.extend(defect::IGNORE_SIGXFSZ.map(str::to_owned));
         }
         if self.spec.clocks {
             let folder = self.folder.join(host.to_string());

@@ -25,7 +25,7 @@ pub struct Check<'a> {
     pub population: &'a Population,
     pub findings: &'a RefCell<Findings>,
     /// When the check runs, for the messages.
-    pub occasion: &'a str,
+    pub context: &'a str,
 }
 
 impl Check<'_> {
@@ -73,7 +73,7 @@ impl Check<'_> {
 
     fn record(&self, user: usize, breaches: Vec<Breach>) {
         let name = &self.population.users[user].login.name;
-        breaches.into_iter().for_each(|breach| self.findings.borrow_mut().add(self.occasion, name, breach));
+        breaches.into_iter().for_each(|breach| self.findings.borrow_mut().add(self.context, name, breach));
     }
 
     fn open_connections(&self, user: usize) -> Vec<Observation> {

@@ -5,22 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::RoomId;
 
 use super::judge::{Breach, Fact};
-use crate::report::{Figure, Offence, Offending, RunReport, Verdict, judge};
+use crate::report::{HeadlineMetric, ReportedViolation, RunReport, Verdict, ViolationKind, judge};
 
 /// The limit applies to each fact.
 const DESCRIBED_MAX: usize = 20;
 
 /// One wrong value of one user, however many connections, routes and checks have seen it.
 struct Violation {
-    occasion: String,
+    context: String,
     user: String,
     breach: Breach,
     sources: BTreeSet<String>,
 }
 
 impl Violation {
-    fn to_offence(&self) -> Offence {
-        let Self { occasion, user, breach: Breach { fact, room, expected, found, .. }, sources } = self;
+    fn to_report(&self) -> ReportedViolation {
+        let Self { context, user, breach: Breach { fact, room, expected, found, .. }, sources } = self;
         let kind = match fact {
             Fact::Delivery => Offending::Lost,
             Fact::Removal => Offending::Unauthorised,
@@ -28,7 +28,12 @@ impl Violation {
         };
         let room = room.as_ref().map_or_else(|| "(none)".to_owned(), RoomId::to_string);
         let sources = sources.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
-        Offence { kind, room, seq: None, what: format!("{occasion}, user {user}: expected {expected}, found {found}; seen by {sources}") }
+        ReportedViolation {
+            kind,
+            room,
+            seq: None,
+            description: format!("{context}, user {user}: expected {expected}, found {found}; seen by {sources}"),
+        }
     }
 }
 
@@ -48,29 +53,29 @@ impl Findings {
     }
 
     /// `occasion` says when the check ran.
-    pub fn add(&mut self, occasion: &str, user: &str, breach: Breach) {
+    pub fn add(&mut self, context: &str, user: &str, breach: Breach) {
         let source = breach.source.clone();
         let violations = self.violations.entry(breach.fact).or_default();
         // The expected values may differ, because each check posts a newer probe.
         let is_same = |known: &&mut Violation| known.user == user && known.breach.room == breach.room && known.breach.found == breach.found;
         match violations.iter_mut().find(is_same) {
             Some(known) => _ = known.sources.insert(source),
-            None => violations.push(Violation { occasion: occasion.to_owned(), user: user.to_owned(), breach, sources: [source].into() }),
+            None => violations.push(Violation { context: context.to_owned(), user: user.to_owned(), breach, sources: [source].into() }),
         }
     }
 
     pub fn add_to(self, report: &mut RunReport) {
         let detail = format!("{} connections, {} acknowledged changes, {} rooms behind", self.connections, self.changes, self.behind);
-        report.figures.push(Figure::gain("consistency checks", f64::from(self.checks), "checks").with_detail(detail));
+        report.metrics.push(HeadlineMetric::gain("consistency checks", f64::from(self.checks), "checks").with_detail(detail));
         let integrity = &mut report.integrity;
         for violations in self.violations.values() {
-            for (number, offence) in violations.iter().map(Violation::to_offence).enumerate() {
-                match offence.kind {
+            for (number, violation) in violations.iter().map(Violation::to_report).enumerate() {
+                match violation.kind {
                     Offending::Lost => integrity.lost += 1,
                     Offending::Unauthorised => integrity.unauthorised += 1,
                     _ => integrity.wrong += 1,
                 }
-                integrity.offences.extend((number < DESCRIBED_MAX).then_some(offence));
+                integrity.violations.extend((number < DESCRIBED_MAX).then_some(violation));
             }
         }
         if self.count() > 0 {
@@ -99,6 +104,6 @@ mod tests {
         let mut report = green();
         findings.add_to(&mut report);
         assert_eq!((report.verdict, report.exit_code, report.integrity.lost), (Verdict::Red, judge::RED, 1));
-        assert_eq!(report.integrity.offences[0].what, "at the end, user ada: expected seq 7, found nothing; seen by tab");
+        assert_eq!(report.integrity.violations[0].description, "at the end, user ada: expected seq 7, found nothing; seen by tab");
     }
 }

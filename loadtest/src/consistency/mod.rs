@@ -39,7 +39,7 @@ const ALLOWANCE: Duration = Duration::from_secs(5);
 /// How far the run has got with its faults.
 #[derive(Clone, Default)]
 struct Progress {
-    begun_at: Option<Instant>,
+    started_at: Option<Instant>,
     faults_started: usize,
     /// The latest fault, and when the cluster had recovered from it.
     healed: Option<(String, Instant)>,
@@ -74,7 +74,7 @@ impl<'a> Checker<'a> {
     pub fn observer(&self) -> impl Fn(&RunEvent) + Sync + use<> {
         let progress = self.progress.clone();
         move |event| match event {
-            RunEvent::Begun { .. } => progress.send_modify(|progress| progress.begun_at = Some(Instant::now())),
+            RunEvent::Started { .. } => progress.send_modify(|progress| progress.started_at = Some(Instant::now())),
             RunEvent::Fault(fault) => progress.send_modify(|progress| {
                 progress.faults_started += usize::from(fault.until_s.is_none());
                 progress.healed = fault.until_s.map(|at_s| (format!("after the {} that ended at {at_s:.0} s", fault.name), Instant::now()));
@@ -124,43 +124,43 @@ impl<'a> Checker<'a> {
                 |progress: &Progress| progress.is_load_over || (progress.faults_started > checked_faults && self.is_quiet(progress));
             let Ok(progress) = updates.wait_for(is_due).await.map(|progress| progress.clone()) else { return };
             let before = self.findings.borrow().count();
-            let announce = |occasion: &str, note: &str| {
+            let announce = |context: &str, note: &str| {
                 let found = self.findings.borrow().count() - before;
-                on_event(RunEvent::Wanted(format!("consistency check {occasion}: {found} new violations{note}")));
+                on_event(RunEvent::Instruction(format!("consistency check {context}: {found} new violations{note}")));
             };
-            let Some((occasion, healed_at)) = progress.healed.filter(|_| !progress.is_load_over) else {
+            let Some((context, healed_at)) = progress.healed.filter(|_| !progress.is_load_over) else {
                 self.check("at the end", Instant::now()).await;
                 return announce("at the end", "");
             };
             checked_faults = progress.faults_started;
             let next_fault = updates.wait_for(|progress| progress.faults_started > checked_faults);
             tokio::select! {
-                () = self.check(&occasion, healed_at) => announce(&occasion, ""),
-                _ = next_fault => announce(&occasion, ", cut short by the next fault"),
+                () = self.check(&context, healed_at) => announce(&context, ""),
+                _ = next_fault => announce(&context, ", cut short by the next fault"),
             }
         }
     }
 
     /// Whether the latest fault has healed, and the next one leaves time to find a breach.
     fn is_quiet(&self, progress: &Progress) -> bool {
-        let next_at = progress.begun_at.zip(self.fault_times.get(progress.faults_started)).map(|(begun_at, due)| begun_at + *due);
+        let next_at = progress.started_at.zip(self.fault_times.get(progress.faults_started)).map(|(begun_at, due)| begun_at + *due);
         progress.healed.as_ref().is_some_and(|(_, healed_at)| next_at.is_none_or(|next_at| *healed_at + REPAIR_TIME + ALLOWANCE < next_at))
     }
 
-    async fn check(&self, occasion: &str, healed_at: Instant) {
+    async fn check(&self, context: &str, healed_at: Instant) {
         // A fault may have replaced a node.
         if let Some(cluster) = &self.options.group
             && let Ok(addresses) = cluster.addresses().await
         {
             self.population.nodes.replace(addresses);
         }
-        let check = Check { population: &self.population, findings: &self.findings, occasion };
+        let check = Check { population: &self.population, findings: &self.findings, context };
         if let Err(error) = check.run(&self.gate, healed_at).await {
-            self.add_failure(occasion, &error);
+            self.add_failure(context, &error);
         }
     }
 
-    fn add_failure(&self, occasion: &str, error: &anyhow::Error) {
-        self.findings.borrow_mut().add(occasion, "check-*", Breach::unavailable("any node", format!("that {error:#}")));
+    fn add_failure(&self, context: &str, error: &anyhow::Error) {
+        self.findings.borrow_mut().add(context, "check-*", Breach::unavailable("any node", format!("that {error:#}")));
     }
 }

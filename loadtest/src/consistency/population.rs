@@ -145,7 +145,7 @@ impl Population {
     async fn append(&self, node: usize, method: Method, path: &str, body: Option<Value>) -> Result<Position> {
         let (target, response) = self.call(&self.host, node, method.clone(), path, body).await;
         let response = response.with_context(|| format!("{} refused {method} {path}", target.node))?;
-        let committed: Committed = from_json(&response).map_err(|error| Error::Answer { path: path.to_owned(), reason: error.0 })?;
+        let committed: Committed = from_json(&response).map_err(|error| Error::Response { path: path.to_owned(), reason: error.0 })?;
         self.changes.update(|count| count + 1);
         Ok(Position { seq: committed.seq, ordinal: committed.ordinal })
     }

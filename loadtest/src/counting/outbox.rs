@@ -10,7 +10,7 @@ pub const WINDOW: usize = 200;
 /// With retries, the most posts in flight.
 const IN_FLIGHT_MAX: usize = 16;
 /// A post that is not in flight is given up this long after it was due.
-const PATIENCE_US: u64 = 1_000_000;
+const GIVE_UP_AFTER_US: u64 = 1_000_000;
 /// A refusal takes one post from the window, and this many acknowledgements give one back.
 const ACKS_PER_GROWTH: usize = 16;
 
@@ -65,7 +65,7 @@ impl Outbox {
         self.paused_until_us = None;
         let mut given_up = 0;
         while let Some(post) = self.posts.get(self.in_flight) {
-            if retries && !post.is_uncertain && now_us > post.due_us + PATIENCE_US {
+            if retries && !post.is_uncertain && now_us > post.due_us + GIVE_UP_AFTER_US {
                 self.posts.remove(self.in_flight);
                 given_up += 1;
                 continue;
@@ -144,7 +144,7 @@ mod tests {
         let mut outbox = with_posts(3);
         let (first, _) = sent(&mut outbox, 10, true);
         first.iter().for_each(|post| outbox.defer(post.id, 0, post.id == first[0].id).unwrap());
-        let (second, given_up) = sent(&mut outbox, 2 * PATIENCE_US, true);
+        let (second, given_up) = sent(&mut outbox, 2 * GIVE_UP_AFTER_US, true);
         assert_eq!((second.len(), second[0].cmid, given_up), (1, first[0].cmid, 2));
     }
 

@@ -30,7 +30,7 @@ pub async fn check_user_rate(deployment: &Deployment, scenario: &Scenario, targe
     // Searches have a separate budget of the same size.
     let of_persona =
         |it| per_minute(scenario, it, &[Post, Edit, React, Typing, Thread, Upload, View]).max(per_minute(scenario, it, &[Search]));
-    let devices = scenario.people.users.div_ceil(scenario.people.accounts());
+    let devices = scenario.population.users.div_ceil(scenario.population.accounts());
     let needed = scenario.persona.values().map(of_persona).fold(0.0, f64::max) * f64::from(devices);
     let requests = (needed * scenario.duration_us() as f64 / 60e6).ceil() as u32;
     let is_local = target.node.is_ipv4() && target.node.ip().is_loopback();
@@ -79,8 +79,8 @@ async fn retry_delay_ms(socket: &mut Socket, room: RoomId) -> Result<u32> {
 
 /// Returns a warning for each setting whose default is too low. `machines` generate the load; `None` means many loopback addresses.
 pub fn above_defaults(scenario: &FullScenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
-    let users = scenario.people.users;
-    let accounts = scenario.people.accounts();
+    let users = scenario.population.users;
+    let accounts = scenario.population.accounts();
     let users_per_share = f64::from(users) / scenario.persona.values().map(|it| it.share).sum::<f64>();
     let total =
         |kinds| scenario.persona.values().map(|it| users_per_share * it.share * per_minute(scenario, it, kinds)).sum::<f64>() as u32;

@@ -77,7 +77,7 @@ pub struct Deployment {
 impl Deployment {
     /// `scenario` must already be divided among the nodes.
     pub fn new(scenario: &Scenario, api_key: Option<String>, is_cluster: bool) -> Self {
-        let accounts = scenario.people.accounts().div_ceil(scenario.people.nodes()) + 1;
+        let accounts = scenario.population.accounts().div_ceil(scenario.population.nodes()) + 1;
         let id = RunId { tag: rand::random(), accounts, rooms: scenario.rooms.iter().map(|rooms| rooms.count).sum() };
         // The suffix lets tests detect a password in a log.
         let password = format!("{:032x} canary-q7x", rand::random::<u128>());

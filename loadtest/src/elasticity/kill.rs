@@ -42,7 +42,7 @@ pub async fn measure(trial: &Trial<'_>, results: &mut Results) -> Result<()> {
     );
     results.add("kill: until the last client caught up", resume.max() as f64 / 1e6, "s", detail);
     let posts = tally.of(ActionKind::Post);
-    let detail = format!("of {} posts; {} temporary refusals were retried", posts.begun, posts.put_off);
+    let detail = format!("of {} posts; {} temporary refusals were retried", posts.started, posts.deferred);
     results.add_with_limit("kill: requests refused for good", posts.refused as f64, "requests", &detail, 0.0);
     Ok(())
 }

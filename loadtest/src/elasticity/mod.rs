@@ -103,7 +103,7 @@ impl Options {
 /// Completes a scenario with a phase that outlasts any run.
 fn scenario(toml: &str) -> Result<Scenario> {
     let toml = format!("name = 'elasticity'\nphase = [{{ name = 'steady', duration = '24h' }}]\n{toml}");
-    Scenario::read(&toml).map_err(|errors| anyhow!("{}", errors[0].what))
+    Scenario::read(&toml).map_err(|errors| anyhow!("{}", errors[0].message))
 }
 
 /// Returns the report, and a description of each limit that was exceeded.
@@ -126,7 +126,7 @@ pub async fn run(options: &Options) -> Result<(Report, Vec<String>)> {
     }
     let machine = load::machine(process::processors());
     let changed = process::describe_keys(&options.keys());
-    Ok((Report { machine, changed, figures: results.figures }, results.exceeded))
+    Ok((Report { machine, changed, metrics: results.metrics }, results.exceeded))
 }
 
 #[cfg(test)]

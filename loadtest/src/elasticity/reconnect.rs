@@ -93,7 +93,7 @@ mod tests {
         for rooms in [1, MANY_ROOMS] {
             let scenario = reconnecting_users(12, rooms, 4).unwrap();
             let population = Population::of(&scenario);
-            assert!((0..scenario.people.users).all(|user| population.rooms_of(user).len() == rooms as usize));
+            assert!((0..scenario.population.users).all(|user| population.rooms_of(user).len() == rooms as usize));
         }
     }
 }

@@ -153,10 +153,10 @@ fn spread_percent(connections: &[u64]) -> f64 {
 fn add_client_results(name: &str, interval: &Interval, results: &mut Results) {
     let tally = &interval.tally;
     let posts = tally.of(ActionKind::Post);
-    let failed = posts.refused + posts.put_off + tally.failed_connects;
+    let failed = posts.refused + posts.deferred + tally.failed_connects;
     let detail = format!(
         "of {} posts in {:.0} s, {} refused for good and {} temporarily; {} failed connection attempts",
-        posts.begun, interval.seconds, posts.refused, posts.put_off, tally.failed_connects
+        posts.started, interval.seconds, posts.refused, posts.deferred, tally.failed_connects
     );
     results.add_with_limit(&format!("{name}: failed requests"), failed as f64, "requests", &detail, 0.0);
     let detail = "ended without a request to reconnect";
@@ -220,7 +220,7 @@ mod tests {
     fn every_kind_of_failure_exceeds_a_limit() {
         let failures: [fn(&mut Interval); 4] = [
             |interval| interval.tally.of_mut(ActionKind::Post).refused = 1,
-            |interval| interval.tally.of_mut(ActionKind::Post).put_off = 1,
+            |interval| interval.tally.of_mut(ActionKind::Post).deferred = 1,
             |interval| interval.tally.failed_connects = 1,
             |interval| interval.tally.lost_connections = 1,
         ];

@@ -4,13 +4,13 @@ use crate::load::Measurement;
 
 #[derive(Debug, Default)]
 pub struct Results {
-    pub figures: Vec<Measurement>,
+    pub metrics: Vec<Measurement>,
     pub exceeded: Vec<String>,
 }
 
 impl Results {
     pub fn add(&mut self, name: impl Into<String>, value: f64, unit: &'static str, detail: String) {
-        self.figures.push(Measurement::new(name, value, unit, detail));
+        self.metrics.push(Measurement::new(name, value, unit, detail));
     }
 
     /// A value that is not a number exceeds any limit.
@@ -32,7 +32,7 @@ mod tests {
         for (name, value) in [("at", 2.0), ("over", 2.5), ("missing", f64::NAN)] {
             results.add_with_limit(name, value, "reads", "", 2.0);
         }
-        assert_eq!(results.figures.len(), 3);
+        assert_eq!(results.metrics.len(), 3);
         assert_eq!(results.exceeded, ["over: 2.50 reads, over the limit of 2.00", "missing: NaN reads, over the limit of 2.00"]);
     }
 }

@@ -88,7 +88,7 @@ impl<'a> Trial<'a> {
                 last_second.send_replace(second.0.clone());
             }
             // The script decides how long the run lasts.
-            if !matches!(event, RunEvent::Begun { .. }) {
+            if !matches!(event, RunEvent::Started { .. }) {
                 view.on_event(event);
             }
         };

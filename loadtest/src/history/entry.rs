@@ -43,7 +43,8 @@ pub enum Entry {
         code: ErrorCode,
     },
     /// A temporary refusal. The request will be resent.
-    PutOff {
+    #[serde(rename = "put_off")]
+    Deferred {
         room: RoomId,
         cmid: Cmid,
         code: ErrorCode,
@@ -51,7 +52,8 @@ pub enum Entry {
     /// The node pushed an event.
     Delivered {
         room: RoomId,
-        seen: ObservedEvent,
+        #[serde(rename = "seen")]
+        event: ObservedEvent,
     },
     /// The node announced a room that the device's user joined or rejoined.
     Joined {
@@ -70,12 +72,14 @@ pub enum Entry {
     /// A history page requested at time `asked`. `fill` is set if it was requested to fill a gap.
     Page {
         room: RoomId,
-        asked: u64,
+        #[serde(rename = "asked")]
+        requested: u64,
         fill: bool,
         from: u64,
         to: u64,
         head: u64,
-        seen: Vec<ObservedEvent>,
+        #[serde(rename = "seen")]
+        events: Vec<ObservedEvent>,
     },
     /// The node confirmed that the event at `seq` is erased.
     Erased {

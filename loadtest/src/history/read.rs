@@ -44,7 +44,7 @@ pub enum Error {
     Line { path: PathBuf, line: usize, error: serde_json::Error },
     /// A device's entry precedes the first `client` line.
     #[error("{path}, line {line}: device entry before any `client` line")]
-    Nobody { path: PathBuf, line: usize },
+    NoClient { path: PathBuf, line: usize },
 }
 
 impl Run {
@@ -74,7 +74,7 @@ impl Run {
             let text = text.map_err(file_error)?;
             let line = recorder::parse_line(&text).map_err(|error| Error::Line { path: path.to_owned(), line: index + 1, error })?;
             if !self.add_line(line, &mut current) {
-                return Err(Error::Nobody { path: path.to_owned(), line: index + 1 });
+                return Err(Error::NoClient { path: path.to_owned(), line: index + 1 });
             }
         }
         Ok(())

@@ -106,7 +106,7 @@ pub async fn bench(options: &Options) -> Result<Report, Error> {
     for (name, keys) in [("idle users", idle_keys), ("slow readers", slow_readers::keys())] {
         changed.extend(keys.iter().map(|(section, key, value)| format!("for {name} {section}.{key}={value}")));
     }
-    Ok(Report { machine: machine(options.processors), changed, figures: results })
+    Ok(Report { machine: machine(options.processors), changed, metrics: results })
 }
 
 async fn run_benchmark(

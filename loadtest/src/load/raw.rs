@@ -25,9 +25,9 @@ pub struct Counts {
     pub breaks: AtomicU64,
     pub refusals: AtomicU64,
     /// `behind` and `gap` frames: the harness read too slowly, or the node skipped events.
-    pub behinds: AtomicU64,
+    pub behind_frames: AtomicU64,
     /// Ephemeral frames.
-    pub told: AtomicU64,
+    pub ephemeral_frames: AtomicU64,
     /// Frames that contain one or more events.
     pub frames: AtomicU64,
     /// Batch frames that were fully decoded.
@@ -54,7 +54,7 @@ pub enum FrameSummary {
     /// The node skipped events.
     Behind,
     /// An ephemeral frame: typing, receipts or the online count.
-    Told,
+    Ephemeral,
     Other,
 }
 
@@ -119,8 +119,8 @@ impl Reader {
                 add(&counts.breaks, self.last.insert(room, seq).is_some_and(|last| last + 1 != seq));
             }
             add(&counts.refusals, matches!(summary, FrameSummary::Refused { .. }));
-            add(&counts.behinds, summary == FrameSummary::Behind);
-            add(&counts.told, summary == FrameSummary::Told);
+            add(&counts.behind_frames, summary == FrameSummary::Behind);
+            add(&counts.ephemeral_frames, summary == FrameSummary::Ephemeral);
             on_frame(summary);
         }
     }
@@ -138,7 +138,7 @@ pub fn summarize(body: &[u8]) -> FrameSummary {
         PeekedFrame::Other(event) => match *event {
             ServerEvent::Error(refusal) => FrameSummary::Refused { id: refusal.id },
             ServerEvent::Behind(_) | ServerEvent::Gap(_) => FrameSummary::Behind,
-            ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_) => FrameSummary::Told,
+            ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_) => FrameSummary::Ephemeral,
             _ => FrameSummary::Other,
         },
     }

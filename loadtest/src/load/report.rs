@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 
 /// The units of throughput and of the share delivered. Other rates measure overhead.
@@ -16,7 +16,8 @@ pub struct Report {
     pub machine: String,
     /// The node configuration that differs from the defaults.
     pub changed: Vec<String>,
-    pub figures: Vec<Measurement>,
+    #[serde(rename = "figures")]
+    pub metrics: Vec<Measurement>,
 }
 
 #[derive(Debug, Serialize)]
@@ -35,13 +36,13 @@ impl Measurement {
 }
 
 impl Benchmark for Report {
-    fn figures(&self) -> Vec<Figure> {
-        let figure = |Measurement { name, value, unit, detail }: &Measurement| Figure {
+    fn metrics(&self) -> Vec<HeadlineMetric> {
+        let metric = |Measurement { name, value, unit, detail }: &Measurement| HeadlineMetric {
             less_is_better: !MORE_IS_BETTER.contains(unit),
             detail: detail.clone(),
-            ..Figure::cost(name, *value, unit)
+            ..HeadlineMetric::cost(name, *value, unit)
         };
-        self.figures.iter().map(figure).collect()
+        self.metrics.iter().map(metric).collect()
     }
 }
 
@@ -49,6 +50,6 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.machine)?;
         writeln!(f, "node configuration: {}", self.changed.join(", "))?;
-        write!(f, "{}", Figure::table(&self.figures()))
+        write!(f, "{}", HeadlineMetric::table(&self.metrics()))
     }
 }

@@ -16,7 +16,11 @@ pub async fn jitter(node: Process) -> Result<Vec<Measurement>, Error> {
     run_scenario("jitter", node, headline::jitter).await
 }
 
-async fn run_scenario(name: &str, node: Process, extract: fn(&RunReport) -> Vec<report::Figure>) -> Result<Vec<Measurement>, Error> {
+async fn run_scenario(
+    name: &str,
+    node: Process,
+    extract: fn(&RunReport) -> Vec<report::HeadlineMetric>,
+) -> Result<Vec<Measurement>, Error> {
     let scenario = scenario(name)?;
     let address = node.target().node;
     let report = MonitoredNode::started(node).await.run(&scenario, name, address).await?;
@@ -40,7 +44,7 @@ pub(super) fn scenario(name: &str) -> Result<Scenario, Error> {
 }
 
 pub(super) fn ensure_green(report: &RunReport) -> Result<(), Error> {
-    ensure!(report.verdict == Verdict::Green, "the run failed its integrity checks: {:?}", report.integrity.offences.first());
+    ensure!(report.verdict == Verdict::Green, "the run failed its integrity checks: {:?}", report.integrity.violations.first());
     Ok(())
 }
 

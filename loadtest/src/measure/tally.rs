@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Latencies;
-use crate::report::{Action, Beat};
+use crate::report::{Action, SecondLatency};
 
 macro_rules! action_kinds {
     ($($name:ident = $text:literal,)*) => {
@@ -73,13 +73,15 @@ pub(crate) const VIEWER_ACTIONS: [&str; 6] =
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ActionStats {
     /// Started actions.
-    pub begun: u64,
+    #[serde(rename = "begun")]
+    pub started: u64,
     pub done: u64,
     /// Completed actions whose phase had already ended.
     pub late: u64,
     pub refused: u64,
     /// Temporary rejections.
-    pub put_off: u64,
+    #[serde(rename = "put_off")]
+    pub deferred: u64,
     /// Latency from the scheduled time. `from_actual` counts from the actual start.
     pub from_intended: Latencies,
     pub from_actual: Latencies,
@@ -87,11 +89,11 @@ pub struct ActionStats {
 
 impl ActionStats {
     pub fn merge(&mut self, other: &Self) {
-        self.begun += other.begun;
+        self.started += other.started;
         self.done += other.done;
         self.late += other.late;
         self.refused += other.refused;
-        self.put_off += other.put_off;
+        self.deferred += other.deferred;
         self.from_intended.merge(&other.from_intended);
         self.from_actual.merge(&other.from_actual);
     }
@@ -103,7 +105,7 @@ impl ActionStats {
     }
 
     fn is_empty(&self) -> bool {
-        self.begun + self.done + self.refused + self.put_off == 0 && self.from_intended.is_empty()
+        self.started + self.done + self.refused + self.deferred == 0 && self.from_intended.is_empty()
     }
 }
 
@@ -158,17 +160,17 @@ impl Tally {
 
     pub(crate) fn record_viewer(&mut self, action: ViewerAction, from_intended_us: u64, from_actual_us: u64) {
         let stats = self.of_viewers_mut(action);
-        stats.begun += 1;
+        stats.started += 1;
         stats.record(from_intended_us, from_actual_us);
     }
     pub(crate) fn count_gap(&mut self) {
         let stats = self.of_viewers_mut(ViewerAction::Gap);
-        stats.begun += 1;
+        stats.started += 1;
         stats.done += 1;
     }
 
     pub fn record_start(&mut self, kind: ActionKind) {
-        self.of_mut(kind).begun += 1;
+        self.of_mut(kind).started += 1;
     }
     pub fn record_done(&mut self, kind: ActionKind, from_intended_us: u64, from_actual_us: u64) {
         self.of_mut(kind).record(from_intended_us, from_actual_us);
@@ -202,11 +204,11 @@ impl Tally {
         let seconds = |name: &str| seconds(ActionKind::of(name).unwrap_or(ActionKind::Deliver));
         let actions = self.named().filter(|(_, stats)| !stats.is_empty()).map(|(name, stats)| Action {
             name: name.to_owned(),
-            count: stats.begun,
+            count: stats.started,
             done: stats.done,
             late: stats.late,
             refused: stats.refused,
-            put_off: stats.put_off,
+            deferred: stats.deferred,
             per_second: if seconds(name) > 0.0 { (stats.done - stats.late) as f64 / seconds(name) } else { 0.0 },
             from_intended: stats.from_intended.summary(),
             from_actual: stats.from_actual.summary(),
@@ -214,10 +216,10 @@ impl Tally {
         actions.collect()
     }
 
-    pub fn samples(&self) -> impl Iterator<Item = (String, Beat)> {
+    pub fn samples(&self) -> impl Iterator<Item = (String, SecondLatency)> {
         self.named().filter(|(_, stats)| stats.done > 0).map(|(name, stats)| {
             let times = &stats.from_intended;
-            (name.to_owned(), Beat { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
+            (name.to_owned(), SecondLatency { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
         })
     }
 }

@@ -146,7 +146,7 @@ async fn check(counts: &[Count], benchmark: &audience::Options) -> u8 {
     for count in counts {
         let result = count.check(benchmark).await;
         output::print(&format!("{} {result}\n", format!("{count:?}").to_lowercase()));
-        failed += usize::from(!result.kept);
+        failed += usize::from(!result.passed);
     }
     // The summary has the format of a test runner's.
     output::print(&format!("\n{} passed, {failed} failed\n", counts.len() - failed));

@@ -29,20 +29,20 @@ impl<O: clap::Args> BenchmarkCommand<O> {
         let started_us = crate::run::unix_us();
         let (results, exceeded) = measure(&self.options)?;
         output::print(&results.to_string());
-        let conditions = slow_time::all_figures();
+        let conditions = slow_time::all_metrics();
         if let Some(note) = crate::report::slow_time::note(&conditions) {
             output::print(&format!("{note}\n"));
         }
         exceeded.iter().for_each(|limit| eprintln!("{limit}"));
-        let exit_code = match results.figures().iter().any(|figure| figure.value.is_finite()) {
+        let exit_code = match results.metrics().iter().any(|metric| metric.value.is_finite()) {
             _ if !exceeded.is_empty() => judge::THRESHOLD_MISSED,
             true => judge::GREEN,
             false => judge::RED,
         };
         if let Some(file) = &self.json {
             let mut report = results.to_report(mode, started_us, exit_code);
-            if let Some(figures) = report["figures"].as_array_mut() {
-                figures.extend(conditions.iter().map(|figure| serde_json::json!(figure)));
+            if let Some(metrics) = report["figures"].as_array_mut() {
+                metrics.extend(conditions.iter().map(|metric| serde_json::json!(metric)));
             }
             output::write_json(file, &report)?;
         }
@@ -116,8 +116,8 @@ mod tests {
         let command = BenchmarkCommand { options: NoOptions {}, json: Some(file.clone()) };
         let written_code = || ReportFile::parse(&std::fs::read(&file).unwrap()).unwrap().run.exit_code;
         let run = |value: f64, exceeded: Vec<String>| {
-            let figures = vec![Measurement::new("delivery", value, "CPU µs", String::new())];
-            command.run("test", |_| Ok((Report { machine: String::new(), changed: Vec::new(), figures }, exceeded))).ok()
+            let metrics = vec![Measurement::new("delivery", value, "CPU µs", String::new())];
+            command.run("test", |_| Ok((Report { machine: String::new(), changed: Vec::new(), metrics }, exceeded))).ok()
         };
         assert_eq!((run(f64::NAN, Vec::new()), written_code()), (None, judge::RED));
         assert_eq!((run(1.0, vec!["too slow".to_owned()]), written_code()), (Some(99), 99));

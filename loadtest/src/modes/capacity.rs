@@ -71,8 +71,8 @@ async fn search(scenario: &Scenario, node: &node::Options, output: &output::Opti
     let mut capacity = 0.0;
     let conclude = |report: &mut RunReport| {
         let (last_passed, reason) = judge::last_passed_step(&report.phases, &scenario.threshold);
-        report.figures = headline::capacity(report, &loads, last_passed, &reason);
-        capacity = report.figures[0].value;
+        report.metrics = headline::capacity(report, &loads, last_passed, &reason);
+        capacity = report.metrics[0].value;
         // A missed threshold is the expected way for a capacity run to end.
         report.exit_code = match last_passed {
             _ if report.exit_code == judge::RED || report.stopped_s.is_some() => judge::RED,
@@ -128,8 +128,8 @@ fn with_load_steps(mut scenario: Scenario, grow: f64, steps: u32) -> Option<Scen
     let last = scenario.phase.pop()?;
     for step in 0..steps {
         let load = last.load * grow.powi(step as i32);
-        let duration = Span::from_us(last.lasts.us());
-        scenario.phase.push(Phase { name: format!("{} {}", last.name, step + 1), lasts: duration, load, load_to: None, measured: true });
+        let duration = Span::from_us(last.duration.us());
+        scenario.phase.push(Phase { name: format!("{} {}", last.name, step + 1), duration, load, load_to: None, measured: true });
     }
     Some(scenario)
 }

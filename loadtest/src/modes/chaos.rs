@@ -77,7 +77,7 @@ fn fit_to_database(faults: &mut Vec<Fault>, database: &Database) {
             processes -= 1;
         } else {
             fault.kind = FaultKind::StorePause;
-            fault.away = PAUSE_INSTEAD_OF_KILL;
+            fault.duration = PAUSE_INSTEAD_OF_KILL;
         }
     }
 }
@@ -99,7 +99,7 @@ async fn measure(session: &mut Session, mut view: View) -> Result<ReportFile> {
     let connected = Connected::new(scenario, options, prepared, started_us, &on_event).await?;
     let mut run = checker.run(connected.load(), &on_event).await?.verify().await?;
     run.scenario.toml = scenario.to_toml();
-    run.figures = headline::chaos(&run);
+    run.metrics = headline::chaos(&run);
     checker.add_to(&mut run);
     Ok(ReportFile { diagnosis: Diagnosis::new(&run, Vec::new(), warnings.clone()), run })
 }

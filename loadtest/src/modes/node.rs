@@ -130,7 +130,7 @@ impl Connection {
 impl Options {
     fn worker_options(&self) -> Result<WorkerOptions> {
         let remote_workers = self.listen.filter(|_| self.join > 0).map(|listen| RemoteWorkers { listen, count: self.join });
-        let worker_options = WorkerOptions { workers: self.workers, kind: WorkerKind::Process, guests: remote_workers };
+        let worker_options = WorkerOptions { workers: self.workers, kind: WorkerKind::Process, remote: remote_workers };
         ensure!(worker_options.total() > 0, "--workers or --join must be greater than 0");
         Ok(worker_options)
     }
@@ -190,7 +190,7 @@ pub struct TargetNodes {
 
 impl TargetNodes {
     async fn connect(options: &Options, mode: &str) -> Result<Self> {
-        let hiring = options.worker_options()?;
+        let workers = options.worker_options()?;
         let connection = &options.connection;
         ensure!(options.nodes <= 1 && !options.net && options.set.is_empty(), "--nodes, --net and --set require --start");
         let api_key = connection.api_key()?;
@@ -206,7 +206,7 @@ impl TargetNodes {
             addresses,
             trust: connection.trust()?,
             nodes: nodes.clone(),
-            hiring,
+            workers,
             ..run::Options::new(mode, running[0].node)
         };
         Ok(Self { nodes, options: run, running, admins, api_key, folder: None })
@@ -261,7 +261,7 @@ impl TargetNodes {
             addresses,
             nodes: nodes.clone(),
             group: cluster,
-            hiring: worker_options,
+            workers: worker_options,
             config,
             ..run::Options::new(mode, first)
         };

@@ -110,8 +110,8 @@ impl Options {
     pub fn finish(&self, report: impl Into<ReportFile>) -> Result<u8> {
         let mut report: ReportFile = report.into();
         // A command with several stages has described each.
-        if !report.run.figures.iter().any(slow_time::is_condition) {
-            report.run.figures.extend(crate::slow_time::all_figures());
+        if !report.run.metrics.iter().any(slow_time::is_condition) {
+            report.run.metrics.extend(crate::slow_time::all_metrics());
         }
         // Another stage than the one that was judged may have saturated the machine.
         report.run.certify();

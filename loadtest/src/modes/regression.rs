@@ -27,10 +27,10 @@ pub fn regression(options: &Options) -> Result<u8> {
     let mut passed = 0;
     let mut failed = 0;
     for check in regression::all_checks().filter(is_selected) {
-        println!("{}: {}", check.name, check.promise);
+        println!("{}: {}", check.name, check.guarantee);
         let result = check.run(&check_options);
         println!("{} {result}", check.name);
-        *(if result.kept { &mut passed } else { &mut failed }) += 1;
+        *(if result.passed { &mut passed } else { &mut failed }) += 1;
     }
     // The summary has the format of a test runner's.
     println!("\n{passed} passed, {failed} failed");

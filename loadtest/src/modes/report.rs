@@ -32,7 +32,7 @@ pub fn read(path: &Path) -> Result<ReportFile> {
 pub fn report(options: &Options) -> Result<u8> {
     let ReportFile { run, diagnosis } = read(&options.run)?;
     if let Some(file) = &options.svg {
-        let chart = html::scaling::chart(&run.figures).with_context(|| format!("cannot draw {}", options.run.display()))?;
+        let chart = html::scaling::chart(&run.metrics).with_context(|| format!("cannot draw {}", options.run.display()))?;
         output::write(file, chart.as_bytes())?;
         println!("Chart: {}", file.display());
         return Ok(judge::GREEN);

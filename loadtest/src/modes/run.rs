@@ -9,7 +9,7 @@ use super::session::Session;
 use super::{node, output};
 use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
-use crate::report::{Figure, RunReport};
+use crate::report::{HeadlineMetric, RunReport};
 use crate::run::{self, RunEvent};
 use crate::scenario::{FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
 use crate::view::View;
@@ -40,8 +40,8 @@ impl ScenarioOptions {
     }
 
     /// Runs the built-in scenario named `mode` with the default run options.
-    pub async fn execute(&self, mode: &str, results: impl FnOnce(&RunReport) -> Vec<Figure>) -> Result<u8> {
-        execute(&self.scenario(mode)?, mode, &self.node, &self.output, |_| {}, |report| report.set_figures(results(report))).await
+    pub async fn execute(&self, mode: &str, results: impl FnOnce(&RunReport) -> Vec<HeadlineMetric>) -> Result<u8> {
+        execute(&self.scenario(mode)?, mode, &self.node, &self.output, |_| {}, |report| report.set_metrics(results(report))).await
     }
 }
 
@@ -72,26 +72,26 @@ impl ScenarioOverrides {
     /// Fails if the resulting scenario is invalid.
     pub fn apply(&self, mut scenario: Scenario) -> Result<Scenario> {
         if let Some(users) = self.users {
-            scenario.people.users = users;
+            scenario.population.users = users;
         }
         if let Some(accounts) = self.accounts {
-            scenario.people.accounts = Some(accounts);
+            scenario.population.accounts = Some(accounts);
         }
         if let (Some(count), Some(rooms)) = (self.rooms, scenario.rooms.first_mut()) {
             rooms.count = count;
         }
-        let accounts = scenario.people.accounts();
+        let accounts = scenario.population.accounts();
         for rooms in &mut scenario.rooms {
             rooms.members = rooms.members.min(accounts);
         }
         if let (Some(duration), Some(last)) = (self.lasts, scenario.phase.last_mut()) {
-            last.lasts = duration;
+            last.duration = duration;
         }
         for persona in scenario.persona.values_mut() {
             persona.per_minute *= self.load.unwrap_or(1.0);
         }
         scenario.seed = self.seed.unwrap_or(scenario.seed);
-        Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
+        Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].message))
     }
 }
 
@@ -110,7 +110,7 @@ pub fn load(name: &str) -> Result<FullScenario> {
 
 pub async fn run(Options { scenario, common: options }: &Options) -> Result<u8> {
     let FullScenario { scenario, mut additions } = load(scenario)?;
-    additions.scale_users(scenario.people.users, options.change.users.unwrap_or(scenario.people.users));
+    additions.scale_users(scenario.population.users, options.change.users.unwrap_or(scenario.population.users));
     let scenario = FullScenario { scenario: options.change.apply(scenario)?, additions };
     execute(scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await
 }
@@ -141,14 +141,14 @@ async fn measure(session: &mut Session, mut view: View) -> Result<ReportFile> {
     session.begin().await?;
     let Session { scenario, targets, deployment, warnings } = &*session;
     view.go_live(scenario, &targets.options.stop, warnings);
-    let begun = Notify::new();
+    let started = Notify::new();
     let on_event = |event| {
-        if matches!(event, RunEvent::Begun { .. }) {
-            begun.notify_one();
+        if matches!(event, RunEvent::Started { .. }) {
+            started.notify_one();
         }
         view.on_event(event);
     };
-    let (run, nodes) = session.sample(begun.notified(), run::run_on(scenario, &targets.options, deployment, &on_event)).await;
+    let (run, nodes) = session.sample(started.notified(), run::run_on(scenario, &targets.options, deployment, &on_event)).await;
     let run = run?;
     Ok(ReportFile { diagnosis: Diagnosis::new(&run, nodes, warnings.clone()), run })
 }

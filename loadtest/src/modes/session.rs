@@ -123,15 +123,15 @@ impl Session {
 
 /// Checks a running server before anything is created on it, and returns warnings.
 async fn check_server(scenario: &FullScenario, targets: &TargetNodes, deployment: &Deployment) -> Result<Vec<String>> {
-    let TargetNodes { running, admins, options: run::Options { hiring, .. }, api_key, .. } = targets;
+    let TargetNodes { running, admins, options: run::Options { workers, .. }, api_key, .. } = targets;
     if running.is_empty() {
         return Ok(Vec::new());
     }
     for target in running {
         deployment.check_access(*target).await?;
     }
-    let mut warnings = scrape::check(admins, scenario.people.users + scenario.viewers().sum::<u32>()).await?;
-    let machines = (!running[0].node.ip().is_loopback()).then(|| hiring.total() - hiring.workers.saturating_sub(1));
+    let mut warnings = scrape::check(admins, scenario.population.users + scenario.viewers().sum::<u32>()).await?;
+    let machines = (!running[0].node.ip().is_loopback()).then(|| workers.total() - workers.workers.saturating_sub(1));
     warnings.extend(limits::above_defaults(scenario, running.len().max(admins.len()) as u32, machines, api_key.is_some()));
     if api_key.is_none() {
         warnings.extend(deployment.save_password().err().map(|error| format!("a later `cleanup` will not work: {error:#}")));

@@ -15,7 +15,7 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::screen::{grouped, ms};
 use crate::report::search::{self, Step};
-use crate::report::{Figure, Integrity, Offence, Phase, RunReport, Verdict, judge, slow_time};
+use crate::report::{HeadlineMetric, Integrity, Phase, ReportedViolation, RunReport, Verdict, judge, slow_time};
 use crate::run::{self, ConnectStalled, Connected, Copies, MonitoredNode, Prepared, RunEventSink};
 use crate::scenario::{Scenario, USERS_MAX};
 use crate::slow_time::Measurement;
@@ -75,7 +75,7 @@ pub async fn find(
         () = stop.requested() => Err(anyhow!("interrupted")),
     };
     let code = match searched {
-        Ok(()) => finish(&trials, scenario.people.users, output),
+        Ok(()) => finish(&trials, scenario.population.users, output),
         Err(error) => Err(match search::bounds(&trials).0 {
             Some(passed) => error.context(format!("the search ended early, after {} users had passed", passed.users)),
             None => error,
@@ -100,7 +100,7 @@ async fn run_steps(
         cgroups.attach(&pids)?;
     }
     let mut copies = Copies::new(&session.scenario);
-    let unit = session.scenario.people.users;
+    let unit = session.scenario.population.users;
     let idle = copies.idle_users();
     if idle > 0 {
         session.warnings.push(format!("{idle} of every {unit} users are in no room and stay idle; add rooms to the scenario"));
@@ -128,7 +128,7 @@ async fn run_steps(
             (None, Some(latency)) => format!("passed, delivery p99 {} ms", ms(latency.p99_us)),
             (None, None) => "passed".to_owned(),
         };
-        let cpu = trial.report.as_ref().map(|report| describe_cpu(&report.run.figures)).unwrap_or_default();
+        let cpu = trial.report.as_ref().map(|report| describe_cpu(&report.run.metrics)).unwrap_or_default();
         output::print(&format!("step {number}, {} users: {result}{cpu}\n", grouped(users.into())));
         trials.push(trial);
         if trials.iter().any(Trial::has_violation) {
@@ -152,7 +152,7 @@ async fn run_step(
     let connected = connect(session, &scenario, prepared, started_us, on_event).await?;
     match connected {
         Ok(connected) => load(session, &scenario, connected, cgroups).await,
-        Err(failure) => Ok(Trial::refused(scenario.people.users, failure)),
+        Err(failure) => Ok(Trial::refused(scenario.population.users, failure)),
     }
 }
 
@@ -181,7 +181,7 @@ pub async fn connect<'a>(
 /// Runs the phases within the CPU limit, verifies them, and disconnects the users.
 pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'_>, cgroups: Option<&CpuCgroups>) -> Result<Trial> {
     let options = &session.targets.options;
-    let users = scenario.people.users;
+    let users = scenario.population.users;
     let measurement = Measurement::start();
     let limit = cgroups.map(CpuCgroups::limit).transpose()?;
     let load = session.sample(ready(()), connected.load());
@@ -190,12 +190,12 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
     drop(measurement);
     let machine_percent = after.machine_percent_since(&before);
     let loaded = loaded?;
-    let generator = Figure::cost("generator CPU", loaded.generator_cores(), "cores");
+    let generator = HeadlineMetric::cost("generator CPU", loaded.generator_cores(), "cores");
     let (mut run, _) = loaded.checkpoint().await?;
     if options.group.is_some() {
-        run.figures.extend(cgroups.map(|cgroups| Figure::cost("node CPU limit", cgroups.quota().cores(), "cores")));
-        run.figures.extend(after.figures_since(&before));
-        run.figures.push(generator);
+        run.metrics.extend(cgroups.map(|cgroups| HeadlineMetric::cost("node CPU limit", cgroups.quota().cores(), "cores")));
+        run.metrics.extend(after.metrics_since(&before));
+        run.metrics.push(generator);
     }
     let diagnosis = Diagnosis::new(&run, nodes, session.warnings.clone());
     let failure = failure_reason(&run, scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(&run, machine_percent)));
@@ -203,11 +203,11 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
 }
 
 /// Formats figures in cores, and any of slow time, as the end of a step's line.
-fn describe_cpu(figures: &[Figure]) -> String {
-    let cores = figures.iter().filter(|figure| !slow_time::is_condition(figure));
-    let parts: Vec<_> = cores.map(|figure| format!("{} {:.3}", figure.name.replace(" CPU", ""), figure.value)).collect();
+fn describe_cpu(metrics: &[HeadlineMetric]) -> String {
+    let cores = metrics.iter().filter(|metric| !slow_time::is_condition(metric));
+    let parts: Vec<_> = cores.map(|metric| format!("{} {:.3}", metric.name.replace(" CPU", ""), metric.value)).collect();
     let cpu = (!parts.is_empty()).then(|| format!("CPU in cores: {}", parts.join(", ")));
-    cpu.into_iter().chain(slow_time::note(figures)).fold(String::new(), |line, part| line + ". " + &part)
+    cpu.into_iter().chain(slow_time::note(metrics)).fold(String::new(), |line, part| line + ". " + &part)
 }
 
 fn failure_reason(run: &RunReport, scenario: &Scenario) -> Option<String> {
@@ -227,17 +227,17 @@ impl Trial {
     }
 
     /// The first violations.
-    pub fn violations(&self) -> &[Offence] {
-        self.report.as_ref().map_or(&[][..], |report| &report.run.integrity.offences[..])
+    pub fn violations(&self) -> &[ReportedViolation] {
+        self.report.as_ref().map_or(&[][..], |report| &report.run.integrity.violations[..])
     }
 
     /// Whether a guarantee was broken. Late deliveries and failed REST actions only show overload.
     pub fn has_violation(&self) -> bool {
         self.report.as_ref().is_some_and(|ReportFile { run, .. }| {
-            let Integrity { lost, doubled, reordered, unauthorised, wrong, .. } = run.integrity;
+            let Integrity { lost, duplicated, reordered, unauthorised, wrong, .. } = run.integrity;
             let actions = run.phases.iter().flat_map(|phase| &phase.actions);
             let rest_actions = actions.filter(|action| ActionKind::of(&action.name).is_some_and(ActionKind::uses_rest));
-            lost + doubled + reordered + unauthorised > 0 || wrong > rest_actions.map(|action| action.refused).sum()
+            lost + duplicated + reordered + unauthorised > 0 || wrong > rest_actions.map(|action| action.refused).sum()
         })
     }
 }
@@ -257,9 +257,9 @@ fn finish(trials: &[Trial], unit: u32, output: &output::Options) -> Result<u8> {
         (None, None) => (failed, judge::THRESHOLD_MISSED, format!("No step passed. {beyond}")),
     };
     if let Some(Trial { users, report: Some(ReportFile { run, diagnosis }), .. }) = shown {
-        let limit = Figure::gain("user limit", f64::from(*users), "users").with_detail(format!("within the thresholds. {beyond}"));
-        let figures = (exit_code == judge::GREEN).then_some(limit).into_iter().chain(run.figures.iter().cloned()).collect();
-        output.finish(ReportFile { run: RunReport { exit_code, figures, ..run.clone() }, diagnosis: diagnosis.clone() })?;
+        let limit = HeadlineMetric::gain("user limit", f64::from(*users), "users").with_detail(format!("within the thresholds. {beyond}"));
+        let metrics = (exit_code == judge::GREEN).then_some(limit).into_iter().chain(run.metrics.iter().cloned()).collect();
+        output.finish(ReportFile { run: RunReport { exit_code, metrics, ..run.clone() }, diagnosis: diagnosis.clone() })?;
     }
     output::print(&format!("\n{conclusion}\n"));
     Ok(exit_code)
@@ -272,8 +272,8 @@ mod tests {
 
     #[test]
     fn a_step_lists_its_cpu_figures_if_it_has_any() {
-        let figures = [Figure::cost("nodes CPU", 0.25, "cores"), Figure::cost("store CPU", 0.0312, "cores")];
-        assert_eq!(describe_cpu(&figures), ". CPU in cores: nodes 0.250, store 0.031");
+        let metrics = [HeadlineMetric::cost("nodes CPU", 0.25, "cores"), HeadlineMetric::cost("store CPU", 0.0312, "cores")];
+        assert_eq!(describe_cpu(&metrics), ". CPU in cores: nodes 0.250, store 0.031");
         assert_eq!(describe_cpu(&[]), "");
     }
 

@@ -26,8 +26,9 @@ pub(super) fn launch_with(setup: &Setup<'_>, keys: Vec<Key<'static>>) -> Result<
 
 async fn start_node(setup: &Setup<'_>, keys: &[Key<'_>], cpus: Option<Vec<usize>>) -> Result<RunningServer, Error> {
     let variables = setup.environment.iter().map(|(name, value)| format!("{name}={value}"));
-    let within = if setup.environment.is_empty() { Vec::new() } else { std::iter::once("env".to_owned()).chain(variables).collect() };
-    let launch = LaunchOptions { cpus, within, ..LaunchOptions::free()? };
+    let command_prefix =
+        if setup.environment.is_empty() { Vec::new() } else { std::iter::once("env".to_owned()).chain(variables).collect() };
+    let launch = LaunchOptions { cpus, command_prefix, ..LaunchOptions::free()? };
     let mut node = Process::start_at(setup.program, setup.folder, keys, launch).await?;
     let adapter = populate(&[&node], setup.layout, setup.cold).await?;
     if setup.cold {

@@ -48,13 +48,17 @@ pub struct Row {
     pub peer: String,
     pub version: String,
     /// The peer's persistence guarantee for a delivered message.
-    pub keeps: &'static str,
+    #[serde(rename = "keeps")]
+    pub durability: &'static str,
     /// Posts in flight per room.
-    pub under_way: usize,
+    #[serde(rename = "under_way")]
+    pub in_flight: usize,
     /// Hubbub's CPU time per delivery divided by the peer's: the median, minimum and maximum over all pairs.
     pub ratio: f64,
-    pub ratio_least: f64,
-    pub ratio_greatest: f64,
+    #[serde(rename = "ratio_least")]
+    pub ratio_min: f64,
+    #[serde(rename = "ratio_greatest")]
+    pub ratio_max: f64,
     pub ours_cpu_us: f64,
     pub theirs_cpu_us: f64,
     pub pairs: Vec<Pair>,
@@ -66,11 +70,11 @@ impl Row {
         Self {
             peer: peer.to_owned(),
             version: version.to_owned(),
-            keeps: persistence,
-            under_way: in_flight,
+            durability: persistence,
+            in_flight,
             ratio: ratios.median(),
-            ratio_least: ratios.at(0.0),
-            ratio_greatest: ratios.at(1.0),
+            ratio_min: ratios.at(0.0),
+            ratio_max: ratios.at(1.0),
             ours_cpu_us: Samples::from_iter(pairs.iter().map(|pair| pair.ours.cpu_us())).median(),
             theirs_cpu_us: Samples::from_iter(pairs.iter().map(|pair| pair.theirs.cpu_us())).median(),
             pairs,
@@ -128,13 +132,13 @@ impl fmt::Display for Report {
         }
         let table = Table::of(&self.rows)
             .text("against", |row| format!("{} {}", row.peer, row.version))
-            .value("in flight", |row| row.under_way)
+            .value("in flight", |row| row.in_flight)
             .value("CPU µs", |row| row.medians(Sample::cpu_us))
-            .value("ratio (range)", |row| format!("{:.2}× ({:.2}–{:.2})", row.ratio, row.ratio_least, row.ratio_greatest))
+            .value("ratio (range)", |row| format!("{:.2}× ({:.2}–{:.2})", row.ratio, row.ratio_min, row.ratio_max))
             .value("generator µs", |row| row.medians(Sample::generator_us))
             .value("deliveries/s", |row| row.medians(Sample::per_second))
             .text("limited by", |row| if row.is_generator_bound() { "generator" } else { "servers" })
-            .text("persistence", |row| row.keeps);
+            .text("persistence", |row| row.durability);
         writeln!(f, "\nlarge-rooms: {} rooms of {}, closed loop; CPU per delivery", super::ROOMS, super::MEMBERS)?;
         writeln!(f, "{table}Where the generator used more CPU than a server, that server was measured below full load.")
     }
@@ -152,7 +156,7 @@ mod tests {
     #[test]
     fn ratio_is_the_median_of_paired_rounds() {
         let row = Row::new("bun", "1", "nothing", 4, vec![pair(100, 100), pair(900, 300), pair(120, 100)]);
-        assert_eq!((row.ratio, row.ratio_least, row.ratio_greatest), (1.2, 1.0, 3.0));
+        assert_eq!((row.ratio, row.ratio_min, row.ratio_max), (1.2, 1.0, 3.0));
         assert_eq!(Row::new("bun", "1", "nothing", 4, vec![pair(100, 100), pair(300, 100)]).ratio, 2.0);
     }
 

@@ -9,7 +9,7 @@ use super::connect::ConnectRow;
 use super::cost::{Both, Comparison};
 use super::open_loop::OpenLoopRow;
 use super::{Report, Workload};
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
 
@@ -27,14 +27,17 @@ pub struct Results {
 }
 
 impl Benchmark for Results {
-    fn figures(&self) -> Vec<Figure> {
-        let large = self.report.rows.iter().map(|it| (format!("large-rooms at {}", it.under_way), &*it.peer, it.ours_cpu_us, it.ratio));
+    fn metrics(&self) -> Vec<HeadlineMetric> {
+        let large = self.report.rows.iter().map(|it| (format!("large-rooms at {}", it.in_flight), &*it.peer, it.ours_cpu_us, it.ratio));
         let open_loop = self.open_loop.iter().map(|it| (it.workload.to_string(), it.peer, it.cpu.cpu_us.ours, it.cpu.ratio));
         let connect = self.connect.iter().map(|it| ("connect".to_owned(), it.peer, it.cpu.cpu_us.ours, it.cpu.ratio));
-        let figures = large.chain(open_loop).chain(connect).flat_map(|(name, peer, cpu_us, ratio)| {
-            [Figure::cost(format!("{name}: CPU beside {peer}"), cpu_us, "µs"), Figure::cost(format!("{name}: ratio to {peer}"), ratio, "×")]
+        let metrics = large.chain(open_loop).chain(connect).flat_map(|(name, peer, cpu_us, ratio)| {
+            [
+                HeadlineMetric::cost(format!("{name}: CPU beside {peer}"), cpu_us, "µs"),
+                HeadlineMetric::cost(format!("{name}: ratio to {peer}"), ratio, "×"),
+            ]
         });
-        figures.collect()
+        metrics.collect()
     }
 }
 

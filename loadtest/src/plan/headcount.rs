@@ -21,7 +21,7 @@ impl Headcount {
             let (from, to) = counts.next().unwrap_or_default();
             let from = from.unwrap_or(previous);
             previous = to.unwrap_or(from);
-            Ramp { duration_us: phase.lasts.us(), from, to: previous }
+            Ramp { duration_us: phase.duration.us(), from, to: previous }
         });
         Self(ramps.collect())
     }

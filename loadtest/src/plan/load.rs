@@ -22,7 +22,7 @@ impl LoadCurve {
         let mut from_us = 0.0;
         let mut load_before = 0.0;
         let segments = phases.iter().map(|phase| {
-            let duration_us = phase.lasts.us() as f64;
+            let duration_us = phase.duration.us() as f64;
             let load = phase.load;
             let load_to = phase.load_to.unwrap_or(load);
             let segment = Segment { from_us, duration_us, load, load_to, load_before };
@@ -65,13 +65,13 @@ mod tests {
     use crate::scenario::Span;
 
     fn phase(duration_s: u64, load: f64, load_to: Option<f64>) -> Phase {
-        Phase { name: String::new(), lasts: Span::from_us(duration_s * 1_000_000), load, load_to, measured: true }
+        Phase { name: String::new(), duration: Span::from_us(duration_s * 1_000_000), load, load_to, measured: true }
     }
 
     /// Counts the actions in each second, given one action per millisecond at load 1.
     fn seconds(phases: &[Phase]) -> Vec<usize> {
         let curve = LoadCurve::of(phases);
-        let mut seconds = vec![0; phases.iter().map(|phase| phase.lasts.us() as usize / 1_000_000).sum()];
+        let mut seconds = vec![0; phases.iter().map(|phase| phase.duration.us() as usize / 1_000_000).sum()];
         for n in 0.. {
             let Some(at_us) = curve.time_at(f64::from(n) * 1000.0) else { break };
             seconds[at_us as usize / 1_000_000] += 1;

@@ -22,7 +22,7 @@ pub fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {
     let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();
     let weighted_rate: f64 = scenario.persona.values().map(|persona| persona.share * persona.per_minute / 60.0).sum();
     LoadCurve::of(&scenario.phase).load_at(at_s * 1e6) * weighted_rate / total_share.max(f64::MIN_POSITIVE)
-        * f64::from(scenario.people.users)
+        * f64::from(scenario.population.users)
 }
 
 /// An action that a user is scheduled to perform.
@@ -31,15 +31,15 @@ pub struct PlannedAction {
     /// Time since the start of the first phase.
     pub at_us: u64,
     pub user: u32,
-    pub what: Activity,
+    pub activity: Activity,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
     /// Performs the action `deed` in a room. `bytes` is the text length, if the action has a text.
-    Act { deed: ActionKind, room: u32, bytes: u32 },
+    Act { action: ActionKind, room: u32, bytes: u32 },
     /// Goes offline for `us` microseconds.
-    Away { us: u64 },
+    Offline { us: u64 },
 }
 
 /// One worker's share of a scenario's plan, in time order.
@@ -84,7 +84,7 @@ impl Plan {
         let curve = LoadCurve::of(&scenario.phase);
         let personas: Vec<_> = scenario.persona.values().map(PersonaSampler::of).collect();
         let mut plan = Self { scenario: scenario.clone(), population, curve, personas, schedules: Vec::new(), queue: BinaryHeap::new() };
-        for user in 0..scenario.people.users {
+        for user in 0..scenario.population.users {
             if plan.population.worker(user, workers) != worker {
                 continue;
             }
@@ -137,7 +137,7 @@ impl Plan {
             return None;
         }
         self.queue.push(Reverse((at_us + flaps.every.us(), index, true)));
-        Some(PlannedAction { at_us, user, what: Activity::Away { us: flaps.away.us() } })
+        Some(PlannedAction { at_us, user, activity: Activity::Offline { us: flaps.offline.us() } })
     }
 
     fn act(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
@@ -152,7 +152,7 @@ impl Plan {
         self.schedule_next_action(index);
         // A user without rooms does nothing.
         let room = self.population.rooms_of(user)[room?];
-        Some(PlannedAction { at_us, user, what: Activity::Act { deed: kind, room, bytes } })
+        Some(PlannedAction { at_us, user, activity: Activity::Act { deed: kind, room, bytes } })
     }
 }
 

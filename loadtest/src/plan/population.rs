@@ -36,8 +36,8 @@ impl Population {
     /// Like `of`, but `rooms_of` must only be asked about this worker's users. The lists of a million accounts take 56 MB,
     /// which is too much to repeat in each of 60 workers.
     pub(crate) fn for_worker(scenario: &Scenario, worker: u32, workers: u32) -> Self {
-        let accounts = scenario.people.accounts();
-        let nodes = scenario.people.nodes();
+        let accounts = scenario.population.accounts();
+        let nodes = scenario.population.nodes();
         let mut rooms = Vec::new();
         for (index, room_spec) in scenario.rooms.iter().enumerate() {
             // Every node draws the same numbers, so its rooms do not depend on how many other nodes there are.
@@ -113,7 +113,7 @@ fn pick_members(queue: &mut VecDeque<u32>, count: u32, accounts: impl Iterator<I
 
 /// Assigns personas in exact proportion to their shares, in random order.
 fn assign_personas(scenario: &Scenario) -> Vec<u16> {
-    let users = scenario.people.users;
+    let users = scenario.population.users;
     let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();
     let mut personas = Vec::with_capacity(users as usize);
     let mut cumulative = 0.0;

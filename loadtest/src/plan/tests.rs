@@ -45,7 +45,8 @@ fn plan_is_in_time_order_and_ends_with_the_phases() {
 #[test]
 fn action_counts_match_rates_and_weights() {
     let plan: Vec<_> = Plan::of(&scenario(""), 0, 1).collect();
-    let count = |wanted: ActionKind| plan.iter().filter(|it| matches!(it.what, Activity::Act { deed: kind, .. } if kind == wanted)).count();
+    let count =
+        |wanted: ActionKind| plan.iter().filter(|it| matches!(it.activity, Activity::Act { action: kind, .. } if kind == wanted)).count();
     // 75 chatters act once a second and post 3 times in 4; 25 lurkers act every 10 s.
     assert!((3_200..3_550).contains(&count(ActionKind::Post)), "{}", count(ActionKind::Post));
     assert!((1_000..1_250).contains(&count(ActionKind::React)), "{}", count(ActionKind::React));
@@ -76,7 +77,7 @@ fn users_act_only_in_their_own_rooms() {
     let plan = Plan::of(&scenario(""), 0, 1);
     let population = plan.population().clone();
     for action in plan {
-        let Activity::Act { room, .. } = action.what else { continue };
+        let Activity::Act { room, .. } = action.activity else { continue };
         assert!(population.rooms_of(action.user).contains(&room));
     }
 }
@@ -88,7 +89,7 @@ fn room_popularity_follows_the_zipf_distribution() {
     scenario.rooms[0].members = 100;
     let mut counts: HashMap<u32, f64> = HashMap::new();
     for action in Plan::of(&scenario, 0, 1) {
-        let Activity::Act { room, .. } = action.what else { continue };
+        let Activity::Act { room, .. } = action.activity else { continue };
         *counts.entry(room).or_default() += 1.0;
     }
     let ratio = |rank: u32| counts[&0] / counts[&(rank - 1)];
@@ -100,7 +101,7 @@ fn flapping_users_disconnect_at_their_interval() {
     let plan = Plan::of(&scenario("flaps = { every = \"15s\", duration = \"2s\" }\n"), 0, 1);
     let mut cuts: HashMap<u32, Vec<u64>> = HashMap::new();
     for action in plan {
-        if let Activity::Away { us } = action.what {
+        if let Activity::Offline { us } = action.activity {
             assert_eq!(us, 2_000_000);
             cuts.entry(action.user).or_default().push(action.at_us);
         }
@@ -112,7 +113,7 @@ fn flapping_users_disconnect_at_their_interval() {
 #[test]
 fn devices_of_one_account_share_its_rooms_and_its_worker() {
     let mut scenario = scenario("");
-    scenario.people.accounts = Some(50);
+    scenario.population.accounts = Some(50);
     let population = Population::of(&scenario);
     assert_eq!(population.rooms_of(3), population.rooms_of(53));
     assert_eq!(population.worker(3, 4), population.worker(53, 4));

@@ -39,14 +39,14 @@ const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("{what}: {error}")]
-    Io { what: String, error: io::Error },
+    #[error("{operation}: {error}")]
+    Io { operation: String, error: io::Error },
     #[error("the node exited during start-up ({status}); end of its log:\n{log}")]
     Ended { status: String, log: String },
     #[error("the node was not ready after {} s; end of its log:\n{log}", START_TIMEOUT.as_secs())]
     NotReady { log: String },
     #[error("the node did not shut down within {} s; end of its log:\n{log}", START_TIMEOUT.as_secs())]
-    NotGone { log: String },
+    StillRunning { log: String },
 }
 
 fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
@@ -107,14 +107,14 @@ pub struct LaunchOptions {
     /// The CPUs to pin the process to, if any.
     pub cpus: Option<Vec<usize>>,
     /// A command prefix such as `ip netns exec <name>`, or empty.
-    pub within: Vec<String>,
+    pub command_prefix: Vec<String>,
     pub environment: Vec<(&'static str, String)>,
 }
 
 impl LaunchOptions {
     /// Uses free loopback ports.
     pub fn free() -> Result<Self, Error> {
-        Ok(Self { http: free_address()?, admin: free_address()?, cpus: None, within: Vec::new(), environment: Vec::new() })
+        Ok(Self { http: free_address()?, admin: free_address()?, cpus: None, command_prefix: Vec::new(), environment: Vec::new() })
     }
 }
 
@@ -191,7 +191,7 @@ impl Process {
         let started = Instant::now();
         while self.child.try_wait().map_err(io_error("wait"))?.is_none() {
             if started.elapsed() > START_TIMEOUT {
-                return Err(Error::NotGone { log: self.log_tail() });
+                return Err(Error::StillRunning { log: self.log_tail() });
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
@@ -221,9 +221,9 @@ impl Process {
     }
 
     /// Stops the node gracefully and starts it again with another command prefix.
-    pub(crate) async fn restart_within(&mut self, prefix: Vec<String>) -> Result<(), Error> {
+    pub(crate) async fn restart_with_prefix(&mut self, prefix: Vec<String>) -> Result<(), Error> {
         self.terminate().await?;
-        self.launch.within = prefix;
+        self.launch.command_prefix = prefix;
         self.restart().await.map(drop)
     }
 
@@ -318,7 +318,7 @@ fn to_toml<'a>(keys: impl Iterator<Item = &'a Key<'a>>) -> String {
 }
 
 fn spawn(binary: &Path, arguments: &[OsString], launch: &LaunchOptions, log: &Log) -> Result<Child, Error> {
-    let mut command = prefixed_command(&launch.within, binary);
+    let mut command = prefixed_command(&launch.command_prefix, binary);
     command.args(arguments).stdin(Stdio::null()).envs(launch.environment.iter().cloned());
     log.capture(&mut command).map_err(io_error("the node's log"))?;
     set_process_group(&mut command);

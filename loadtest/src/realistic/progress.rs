@@ -24,7 +24,7 @@ impl Progress {
 
     pub fn on_event(&self, event: &RunEvent) {
         match event {
-            RunEvent::Preparing { what, done, all } => self.stage(&format!("{what}, {done} of {all}")),
+            RunEvent::Preparing { step, done, total } => self.stage(&format!("{step}, {done} of {total}")),
             RunEvent::Second(second) => self.stage(&format!("under load for {:.0} s", second.0.at_s)),
             RunEvent::Converging => self.stage("verifying deliveries"),
             _ => {}

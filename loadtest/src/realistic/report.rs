@@ -10,7 +10,7 @@ use super::capacity::{Limit, P99_MS_MAX};
 use super::variant::{self, Evidence, Feature};
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
-use crate::report::{Figure, search};
+use crate::report::{HeadlineMetric, search};
 
 #[derive(Debug, Serialize)]
 pub struct Report {
@@ -117,10 +117,11 @@ impl Report {
 }
 
 impl Benchmark for Report {
-    fn figures(&self) -> Vec<Figure> {
-        let cost = |it: &Trial| Figure::cost(format!("CPU per post, features: {}", variant::name(&it.features)), it.cpu_us_per_post, "µs");
-        let users = self.users_per_core.map(|users| Figure::gain("users per core", users.into(), ""));
-        let writes = Figure::cost("socket writes per delivery", self.writes_per_delivery_max(), "");
+    fn metrics(&self) -> Vec<HeadlineMetric> {
+        let cost =
+            |it: &Trial| HeadlineMetric::cost(format!("CPU per post, features: {}", variant::name(&it.features)), it.cpu_us_per_post, "µs");
+        let users = self.users_per_core.map(|users| HeadlineMetric::gain("users per core", users.into(), ""));
+        let writes = HeadlineMetric::cost("socket writes per delivery", self.writes_per_delivery_max(), "");
         users.into_iter().chain(self.costs.iter().map(cost)).chain([writes]).collect()
     }
 }

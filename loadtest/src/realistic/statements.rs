@@ -17,7 +17,7 @@ use super::{server, trial};
 use crate::client::{Target, Trust};
 use crate::cluster::{ClusterSpec, Database, LocalCluster};
 use crate::process::{self, Process};
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::screen::counted;
 use crate::report::table::Table;
@@ -137,7 +137,7 @@ async fn measure(
     let scenario = Scenario { tls: true, ..dataset.workload.scenario.clone() };
     let run_options = run::Options { trust: Some(trust), addresses, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &run_options);
-    prepared.target_config.together = true;
+    prepared.target_config.is_cluster = true;
     let on_event = |event| progress.on_event(&event);
     progress.stage("enabling features");
     features.enable().await?;
@@ -191,10 +191,10 @@ fn print_second_half(statements: Statements, posts: u64) {
 }
 
 impl Benchmark for StatementReport {
-    fn figures(&self) -> Vec<Figure> {
+    fn metrics(&self) -> Vec<HeadlineMetric> {
         let Statements { conditional, reads, writes } = self.per_post;
         let counts = [("conditional statements", conditional), ("reads", reads), ("writes", writes)];
-        counts.map(|(name, count)| Figure::cost(name, count, "per post")).into()
+        counts.map(|(name, count)| HeadlineMetric::cost(name, count, "per post")).into()
     }
 }
 

@@ -90,7 +90,7 @@ async fn measure(
     let load_us = scenario.duration_us() as f64;
     Ok(Trial {
         features: enabled.to_vec(),
-        users: scenario.people.users,
+        users: scenario.population.users,
         offline_users: dataset.offline.len() as u32,
         rooms: dataset.rooms.len() as u32,
         load_s: dataset.workload.seconds(),

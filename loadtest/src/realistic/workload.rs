@@ -33,11 +33,11 @@ impl Workload {
     pub fn new(users: u32, measured: Span) -> Result<Self> {
         let mut scenario = scenario()?;
         for rooms in &mut scenario.rooms {
-            rooms.count = rooms.count * users / scenario.people.users;
+            rooms.count = rooms.count * users / scenario.population.users;
         }
         scenario.rooms.retain(|rooms| rooms.count > 0);
-        scenario.people.users = users;
-        scenario.phase.last_mut().context("the scenario has no phase")?.lasts = measured;
+        scenario.population.users = users;
+        scenario.phase.last_mut().context("the scenario has no phase")?.duration = measured;
 
         let population = Population::of(&scenario);
         let has_offline_member = |number: &usize| match population.rooms[*number].members.len() {
@@ -46,8 +46,8 @@ impl Workload {
             _ => false,
         };
         let offline_rooms: Vec<_> = (0..population.rooms.len()).filter(has_offline_member).collect();
-        let post_rooms = Plan::of(&scenario, 0, 1).filter_map(|action| match action.what {
-            Activity::Act { deed: ActionKind::Post, room, .. } => Some(room as usize),
+        let post_rooms = Plan::of(&scenario, 0, 1).filter_map(|action| match action.activity {
+            Activity::Act { action: ActionKind::Post, room, .. } => Some(room as usize),
             _ => None,
         });
         let post_rooms: Vec<_> = post_rooms.collect();

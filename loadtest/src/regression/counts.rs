@@ -23,7 +23,7 @@ pub fn check(options: &Options) -> Result<CheckResult> {
     let counts = counts::Options::in_bursts(&[Count::Allocations, Count::SystemCalls, Count::ContextSwitches], &[]);
     let node = judge(&counts.run(&options.server, options.processors)?);
     let cluster = signals::check(options)?;
-    Ok(CheckResult { kept: node.kept && cluster.kept, said: format!("{}\none node: {}", cluster.said, node.said) })
+    Ok(CheckResult { passed: node.passed && cluster.passed, summary: format!("{}\none node: {}", cluster.summary, node.summary) })
 }
 
 pub fn check_instructions(options: &Options) -> Result<CheckResult> {
@@ -44,7 +44,7 @@ fn judge(report: &Report) -> CheckResult {
     exceeded.extend(wake_ups.map(|value| format!("an idle node wakes {value:.0} times a second, over the limit of {max}")));
     exceeded.extend((report.per_operation.is_empty() && report.idle.is_none()).then(|| "nothing was measured".to_owned()));
     let verdict = if exceeded.is_empty() { "no measured count exceeds its limit".to_owned() } else { exceeded.join("; ") };
-    CheckResult { kept: exceeded.is_empty(), said: format!("{verdict}\n{}", report.to_string().trim_end()) }
+    CheckResult { passed: exceeded.is_empty(), summary: format!("{verdict}\n{}", report.to_string().trim_end()) }
 }
 
 #[cfg(test)]
@@ -57,21 +57,21 @@ mod tests {
         for (count, limits) in LIMITS {
             for (workload, max) in WORKLOADS.into_iter().zip(limits) {
                 let report = |value| Report { per_operation: [(workload, [(count, value)].into())].into(), ..Report::default() };
-                assert!(judge(&report(max)).kept);
+                assert!(judge(&report(max)).passed);
                 let result = judge(&report(max * 1.01));
-                assert!(!result.kept && result.said.starts_with(&format!("{workload} takes")), "{result}");
+                assert!(!result.passed && result.summary.starts_with(&format!("{workload} takes")), "{result}");
             }
         }
     }
 
     #[test]
     fn a_check_that_measured_nothing_fails() {
-        assert!(!judge(&Report::default()).kept);
+        assert!(!judge(&Report::default()).passed);
     }
 
     #[test]
     fn an_idle_node_that_wakes_too_often_fails() {
         let idle = Idle { cpu_ms_per_second: 0.0, context_switches_per_second: IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX + 1.0 };
-        assert!(!judge(&Report { idle: Some(idle), ..Report::default() }).kept);
+        assert!(!judge(&Report { idle: Some(idle), ..Report::default() }).passed);
     }
 }

@@ -20,7 +20,7 @@ pub fn check(options: &Options) -> Result<CheckResult> {
     };
     let summary = format!(
         "{:.2} times {} {} ({:.2}–{:.2}), {:.2} : {:.2} CPU µs",
-        row.ratio, row.peer, row.version, row.ratio_least, row.ratio_greatest, row.ours_cpu_us, row.theirs_cpu_us
+        row.ratio, row.peer, row.version, row.ratio_min, row.ratio_max, row.ours_cpu_us, row.theirs_cpu_us
     );
     Ok(CheckResult::at_most(row.ratio, RATIO_MAX, summary))
 }

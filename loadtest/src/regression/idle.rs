@@ -26,6 +26,6 @@ pub fn check(options: &Options) -> Result<CheckResult> {
         processors,
     };
     let report = runtime()?.block_on(load::bench(&options))?;
-    let measurement = report.figures.iter().find(|measurement| measurement.name.ends_with("allocated")).context("nothing was measured")?;
+    let measurement = report.metrics.iter().find(|measurement| measurement.name.ends_with("allocated")).context("nothing was measured")?;
     Ok(CheckResult::at_most(measurement.value, BYTES_MAX, format!("{:.0} bytes each; {}", measurement.value, measurement.detail)))
 }

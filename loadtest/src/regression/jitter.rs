@@ -10,11 +10,11 @@ const DURATION: Span = Span::from_us(18_000_000);
 
 pub fn check(options: &Options) -> Result<CheckResult> {
     let shorten = |scenario: &mut Scenario| {
-        scenario.people.users = USERS;
-        scenario.phase.iter_mut().for_each(|phase| phase.lasts = DURATION);
+        scenario.population.users = USERS;
+        scenario.phase.iter_mut().for_each(|phase| phase.duration = DURATION);
     };
     let (report, reconnects) = runtime()?.block_on(async { Node::start(&options.server).await?.run_scenario("jitter", shorten).await })?;
     let integrity = &report.integrity;
     let summary = format!("{} of {} deliveries to {USERS} mobile clients with {reconnects} reconnects", integrity.delivered, integrity.due);
-    Ok(CheckResult { kept: reconnects >= u64::from(USERS), said: summary })
+    Ok(CheckResult { passed: reconnects >= u64::from(USERS), summary })
 }

@@ -35,22 +35,22 @@ pub struct Options {
 pub struct RegressionCheck {
     pub name: &'static str,
     /// The guarantee, as a sentence.
-    pub promise: &'static str,
+    pub guarantee: &'static str,
     check: fn(&Options) -> Result<CheckResult>,
 }
 
 /// The checks in run order. The last one pins this process to one CPU.
 pub const CHECKS: [RegressionCheck; 4] = [
-    RegressionCheck { name: "idle", promise: "an idle user costs at most 500 bytes of heap, at 5,000 users", check: idle::check },
+    RegressionCheck { name: "idle", guarantee: "an idle user costs at most 500 bytes of heap, at 5,000 users", check: idle::check },
     RegressionCheck {
         name: "storm",
-        promise: "2,000 connections dropped at once all resume without loss, each costing at most 7 bare handshakes",
+        guarantee: "2,000 connections dropped at once all resume without loss, each costing at most 7 bare handshakes",
         check: storm::check,
     },
-    RegressionCheck { name: "jitter", promise: "500 repeatedly disconnected mobile clients receive every message", check: jitter::check },
+    RegressionCheck { name: "jitter", guarantee: "500 repeatedly disconnected mobile clients receive every message", check: jitter::check },
     RegressionCheck {
         name: "delivery",
-        promise: "a delivery costs at most 2.5 times the CPU of Bun, which persists nothing",
+        guarantee: "a delivery costs at most 2.5 times the CPU of Bun, which persists nothing",
         check: delivery::check,
     },
 ];
@@ -59,12 +59,12 @@ pub const CHECKS: [RegressionCheck; 4] = [
 const COUNT_CHECKS: [RegressionCheck; 2] = [
     RegressionCheck {
         name: "counts",
-        promise: "the work per post and per connection, on a node and in a cluster, and idle wake-ups are within their limits",
+        guarantee: "the work per post and per connection, on a node and in a cluster, and idle wake-ups are within their limits",
         check: counts::check,
     },
     RegressionCheck {
         name: "instructions",
-        promise: "instructions per post and per connection are within their limits",
+        guarantee: "instructions per post and per connection are within their limits",
         check: counts::check_instructions,
     },
 ];
@@ -77,27 +77,27 @@ pub fn all_checks() -> impl Iterator<Item = RegressionCheck> {
 #[derive(Clone, Debug)]
 pub struct CheckResult {
     /// Whether the check passed.
-    pub kept: bool,
+    pub passed: bool,
     /// A summary with the measured values.
-    pub said: String,
+    pub summary: String,
 }
 
 impl RegressionCheck {
     /// Runs the check. An error counts as a failure.
     pub fn run(&self, options: &Options) -> CheckResult {
-        (self.check)(options).unwrap_or_else(|error| CheckResult { kept: false, said: format!("{error:#}") })
+        (self.check)(options).unwrap_or_else(|error| CheckResult { passed: false, summary: format!("{error:#}") })
     }
 }
 
 impl CheckResult {
     fn at_most(value: f64, max: f64, summary: String) -> Self {
-        Self { kept: value <= max, said: summary }
+        Self { passed: value <= max, summary }
     }
 }
 
 impl fmt::Display for CheckResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", if self.kept { "kept" } else { "BROKEN" }, self.said)
+        write!(f, "{}: {}", if self.passed { "kept" } else { "BROKEN" }, self.summary)
     }
 }
 
@@ -123,10 +123,10 @@ impl Node {
     async fn run_scenario(&self, name: &str, change: impl FnOnce(&mut Scenario)) -> Result<(RunReport, u64)> {
         let mut scenario = crate::scenario::built_in(name).with_context(|| format!("unknown scenario {name}"))?;
         change(&mut scenario);
-        let scenario = Scenario::read(&scenario.to_toml()).map_err(|errors| Error::msg(errors[0].what.clone()))?;
+        let scenario = Scenario::read(&scenario.to_toml()).map_err(|errors| Error::msg(errors[0].message.clone()))?;
         let report = self.handle.run(&scenario, "guard", self.target.node).await?;
         let integrity = &report.integrity;
-        let is_complete = integrity.acked == integrity.asked && integrity.delivered == integrity.due && integrity.due > 0;
+        let is_complete = integrity.acked == integrity.submitted && integrity.delivered == integrity.due && integrity.due > 0;
         ensure!(report.verdict == Verdict::Green && is_complete, "not every request was delivered:\n{}", screen::screen(&report));
         let reconnects = report.action("resume").and_then(|resume| resume.from_intended.as_ref()).context("no client reconnected")?.count;
         Ok((report, reconnects))
@@ -141,13 +141,13 @@ mod tests {
     fn every_check_has_a_unique_name_and_a_guarantee() {
         for check in all_checks() {
             assert_eq!(all_checks().filter(|other| other.name == check.name).count(), 1);
-            assert!(!check.promise.is_empty());
+            assert!(!check.guarantee.is_empty());
         }
     }
 
     #[test]
     fn check_that_cannot_run_fails() {
-        let check = RegressionCheck { name: "none", promise: "nothing", check: |_| anyhow::bail!("the server is not there") };
+        let check = RegressionCheck { name: "none", guarantee: "nothing", check: |_| anyhow::bail!("the server is not there") };
         let (server, processors) = (PathBuf::new(), 1);
         let result = check.run(&Options { server, peers: peers::Options::default(), processors });
         assert_eq!(result.to_string(), "BROKEN: the server is not there");

@@ -36,14 +36,14 @@ async fn measure(options: &Options) -> Result<[f64; 3]> {
     let addresses = cluster.addresses().await?;
     let base = run::Options::new("guard", addresses[0]);
     let run_options = run::Options { addresses, nodes: cluster.nodes(), group: Some(cluster.clone()), ..base };
-    let begun = Notify::new();
+    let started = Notify::new();
     let on_event = |event| {
-        if matches!(event, RunEvent::Begun { .. }) {
-            begun.notify_one();
+        if matches!(event, RunEvent::Started { .. }) {
+            started.notify_one();
         }
     };
     let second_phase = async {
-        begun.notified().await;
+        started.notified().await;
         tokio::time::sleep(PHASE).await;
         let before = read_counters(&cluster).await?;
         tokio::time::sleep(PHASE).await;
@@ -59,11 +59,11 @@ async fn measure(options: &Options) -> Result<[f64; 3]> {
 
 fn scenario() -> Result<Scenario> {
     let mut scenario = built_in("scale-out").context("unknown scenario scale-out")?;
-    scenario.people.users *= COPIES;
+    scenario.population.users *= COPIES;
     scenario.rooms.iter_mut().for_each(|rooms| rooms.count *= COPIES);
     scenario.persona.values_mut().for_each(|persona| persona.per_minute *= LOAD);
     for (phase, duration) in scenario.phase.iter_mut().zip([PHASE, PHASE + MARGIN]) {
-        phase.lasts = Span::from_us(duration.as_micros() as u64);
+        phase.duration = Span::from_us(duration.as_micros() as u64);
     }
     scenario.threshold.clear();
     Ok(scenario)
@@ -83,8 +83,8 @@ async fn read_counters(cluster: &LocalCluster) -> Result<[f64; 3]> {
 fn judge(counts: [f64; 3]) -> CheckResult {
     let rows = LIMITS.into_iter().zip(counts);
     let parts: Vec<String> = rows.clone().map(|((name, max), count)| format!("{count:.2} {name} (limit {max})")).collect();
-    let kept = rows.into_iter().all(|((_, max), count)| count <= max);
-    CheckResult { kept, said: format!("a post with its signals on {NODES} nodes: {}", parts.join(", ")) }
+    let passed = rows.into_iter().all(|((_, max), count)| count <= max);
+    CheckResult { passed, summary: format!("a post with its signals on {NODES} nodes: {}", parts.join(", ")) }
 }
 
 #[cfg(test)]
@@ -94,11 +94,11 @@ mod tests {
     #[test]
     fn any_count_that_is_over_its_limit_or_unknown_fails() {
         let limits = LIMITS.map(|(_, max)| max);
-        assert!(judge(limits).kept);
+        assert!(judge(limits).passed);
         for (index, factor) in [(0, 1.01), (1, 1.01), (2, 1.01), (0, f64::NAN)] {
             let mut counts = limits;
             counts[index] *= factor;
-            assert!(!judge(counts).kept);
+            assert!(!judge(counts).passed);
         }
     }
 }

@@ -17,7 +17,7 @@ const CONCURRENT_HANDSHAKES: usize = 64;
 const RATIO_MAX: f64 = 7.0;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
-    let shrink = |scenario: &mut Scenario| (scenario.people.users, scenario.people.accounts) = (USERS, Some(ACCOUNTS));
+    let shrink = |scenario: &mut Scenario| (scenario.population.users, scenario.population.accounts) = (USERS, Some(ACCOUNTS));
     let ((report, reconnects), handshake_us) = runtime()?.block_on(async {
         let node = Node::start(&options.server).await?;
         anyhow::Ok((node.run_scenario("storm", shrink).await?, handshake_us(&node).await?))
@@ -31,7 +31,7 @@ pub fn check(options: &Options) -> Result<CheckResult> {
          {handshake_us:.0} CPU µs)",
         integrity.delivered, integrity.due
     );
-    Ok(CheckResult { kept: reconnects == u64::from(USERS) && ratio <= RATIO_MAX, said: summary })
+    Ok(CheckResult { passed: reconnects == u64::from(USERS) && ratio <= RATIO_MAX, summary })
 }
 
 /// Returns the node's CPU time for one connection that opens, completes the handshake and closes.

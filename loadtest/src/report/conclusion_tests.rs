@@ -4,7 +4,7 @@ use super::*;
 use crate::measure::{ActionKind, Tally};
 use crate::report::diagnosis::{Diagnosis, NodeMetrics, NodeSample};
 use crate::report::slow_time::{self, MachineLoad};
-use crate::report::{Figure, Integrity, Phase, html, screen, summary};
+use crate::report::{HeadlineMetric, Integrity, Phase, html, screen, summary};
 use crate::scenario::Threshold;
 
 /// A run whose posts took 9 ms, judged against `limit_ms` after `change`.
@@ -41,7 +41,7 @@ fn every_output_has_the_word_and_the_colour_of_the_exit_code() {
     // A capacity search sets its own exit code.
     let search = |exit_code: u8, report: RunReport| RunReport { exit_code, ..report };
     let without_figures = |mut report: RunReport| {
-        report.set_figures(Vec::new());
+        report.set_metrics(Vec::new());
         report
     };
     let runs = [
@@ -70,8 +70,8 @@ fn every_output_has_the_word_and_the_colour_of_the_exit_code() {
 
 #[test]
 fn a_benchmark_that_exceeded_a_limit_is_not_green() {
-    let figures = vec![Figure::cost("pause", 9.0, "s")];
-    let report = RunReport { verdict: Verdict::Green, exit_code: judge::THRESHOLD_MISSED, figures, ..RunReport::default() };
+    let metrics = vec![HeadlineMetric::cost("pause", 9.0, "s")];
+    let report = RunReport { verdict: Verdict::Green, exit_code: judge::THRESHOLD_MISSED, metrics, ..RunReport::default() };
     assert!(html::page_with(&report, &Diagnosis::default()).contains("<header class=\"red\">"));
     for text in outputs(&report) {
         assert!(text.contains("THRESHOLD MISSED") && !text.contains("GREEN"), "{text}");
@@ -98,7 +98,7 @@ fn an_unfinished_run_claims_neither_a_threshold_nor_complete_counts() {
 fn a_saturated_machine_in_slow_time_is_a_limit_and_certifies_nothing() {
     let mut load = MachineLoad::default();
     load.add_second(99.0);
-    let report = judged(1.0, |report| report.figures = slow_time::figures(4, 2, load));
+    let report = judged(1.0, |report| report.metrics = slow_time::metrics(4, 2, load));
     assert_eq!((report.exit_code, report.generator.certified), (judge::NOT_CERTIFIED, false));
     let node = NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples: vec![NodeSample::default(); 5] };
     let diagnosis = Diagnosis::new(&report, vec![node], Vec::new());

@@ -135,7 +135,7 @@ fn onset(resource: Resource, samples: impl Iterator<Item = (f64, Option<String>)
 
 /// Describes the real machine if it was saturated in slow time. The nodes' metrics are in virtual time, and may not show that.
 fn real_machine(report: &RunReport) -> Option<String> {
-    let seconds = slow_time::saturated_s(&report.figures);
+    let seconds = slow_time::saturated_s(&report.metrics);
     (seconds > 0.0).then(|| format!("the real machine behind slow time, for {seconds} s"))
 }
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::diagnosis::Diagnosis;
 use super::table::Table;
-use super::{FORMAT, Figure, Machine, RunReport, ScenarioEcho, Verdict};
+use super::{FORMAT, HeadlineMetric, Machine, RunReport, ScenarioEcho, Verdict};
 use crate::measure::Latencies;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -50,7 +50,7 @@ impl ReportFile {
 /// The results of a benchmark that is not a single run of a scenario.
 pub trait Benchmark: Serialize {
     /// The results to compare. Their names must be unique.
-    fn figures(&self) -> Vec<Figure>;
+    fn metrics(&self) -> Vec<HeadlineMetric>;
 
     /// Returns a report with these figures and no phases, extended by the benchmark's own fields.
     fn to_report(&self, mode: &str, started_us: u64, exit_code: u8) -> Value {
@@ -68,12 +68,12 @@ pub trait Benchmark: Serialize {
             ..RunReport::default()
         });
         json!(self).as_object().into_iter().flatten().for_each(|(key, value)| report[key] = value.clone());
-        report["figures"] = self.figures().iter().filter(|figure| figure.value.is_finite()).map(|figure| json!(figure)).collect();
+        report["figures"] = self.metrics().iter().filter(|metric| metric.value.is_finite()).map(|metric| json!(metric)).collect();
         report
     }
 }
 
-impl Figure {
+impl HeadlineMetric {
     /// A result of which less is better.
     pub(crate) fn cost(name: impl Into<String>, value: f64, unit: &str) -> Self {
         Self { name: name.into(), value, unit: unit.to_owned(), less_is_better: true, detail: String::new() }
@@ -88,8 +88,8 @@ impl Figure {
         Self { detail: detail.into(), ..self }
     }
 
-    pub(crate) fn table(figures: &[Self]) -> Table<&Self> {
-        Table::of(figures).text("", |it| &it.name).number("", |it| it.value).text("", |it| &it.unit).text("", |it| &it.detail)
+    pub(crate) fn table(metrics: &[Self]) -> Table<&Self> {
+        Table::of(metrics).text("", |it| &it.name).number("", |it| it.value).text("", |it| &it.unit).text("", |it| &it.detail)
     }
 }
 
@@ -104,8 +104,8 @@ impl RunReport {
     }
 
     /// Whether a `Benchmark` wrote this report.
-    pub(crate) fn has_only_figures(&self) -> bool {
-        self.verdict == Verdict::Green && self.phases.is_empty() && self.actions.is_empty() && !self.figures.is_empty()
+    pub(crate) fn has_only_metrics(&self) -> bool {
+        self.verdict == Verdict::Green && self.phases.is_empty() && self.actions.is_empty() && !self.metrics.is_empty()
     }
 }
 
@@ -130,10 +130,10 @@ mod tests {
     #[test]
     fn benchmark_reports_keep_their_released_fields_and_can_be_rendered_and_compared() {
         let runs = |value: f64| {
-            let figures =
+            let metrics =
                 [("posts", "acked posts/s"), ("delivery", "CPU µs")].map(|(name, unit)| Measurement::new(name, value, unit, String::new()));
             let json =
-                Report { machine: "2 cores".into(), changed: vec!["a.b=1".into()], figures: figures.into() }.to_report("components", 0, 0);
+                Report { machine: "2 cores".into(), changed: vec!["a.b=1".into()], metrics: metrics.into() }.to_report("components", 0, 0);
             assert_eq!((&json["machine"], &json["changed"]), (&json!("2 cores"), &json!(["a.b=1"])));
             vec![ReportFile::parse(json.to_string().as_bytes()).unwrap().run; 4]
         };

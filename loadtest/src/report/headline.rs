@@ -1,7 +1,7 @@
 //! Pure. Computes each subcommand's headline results from a report.
 
 use super::screen::counted;
-use super::{Figure, Latency, Moment, RunReport};
+use super::{HeadlineMetric, Latency, Moment, RunReport};
 use crate::measure::Samples;
 
 fn from_intended<'a>(report: &'a RunReport, action: &str) -> Option<&'a Latency> {
@@ -9,15 +9,15 @@ fn from_intended<'a>(report: &'a RunReport, action: &str) -> Option<&'a Latency>
 }
 
 /// Returns the time until all connections had resumed, and the extra node CPU time per reconnect.
-pub fn storm(report: &RunReport) -> Vec<Figure> {
+pub fn storm(report: &RunReport) -> Vec<HeadlineMetric> {
     let Some(resume) = from_intended(report, "resume") else { return Vec::new() };
     let resumed = resume.count;
     let detail = format!("{resumed} connections resumed; median {:.2} s", resume.p50_us as f64 / 1e6);
-    let mut results = vec![Figure::cost("until the last was back", resume.max_us as f64 / 1e6, "s").with_detail(detail)];
+    let mut results = vec![HeadlineMetric::cost("until the last was back", resume.max_us as f64 / 1e6, "s").with_detail(detail)];
     let Some(at_s) = report.faults.first().map(|fault| fault.at_s) else { return results };
     if let Some(cpu_us) = extra_cpu_us(&report.timeline, at_s, at_s + resume.max_us as f64 / 1e6 + 1.0) {
         let detail = "node CPU time above its earlier mean".to_owned();
-        results.push(Figure::cost("each reconnect", cpu_us / resumed.max(1) as f64, "CPU µs").with_detail(detail));
+        results.push(HeadlineMetric::cost("each reconnect", cpu_us / resumed.max(1) as f64, "CPU µs").with_detail(detail));
     }
     results
 }
@@ -35,7 +35,7 @@ fn extra_cpu_us(timeline: &[Moment], from_s: f64, to_s: f64) -> Option<f64> {
 }
 
 /// Returns private memory per idle user: the nodes' growth from before the first connection to the end of the first phase.
-pub fn user_memory(report: &RunReport) -> Vec<Figure> {
+pub fn user_memory(report: &RunReport) -> Vec<HeadlineMetric> {
     let before: u64 = report.server.nodes.iter().map(|node| node.memory_bytes_before).sum();
     let idle_until_s = report.phases.first().map_or(0.0, |phase| phase.to_s);
     let Some(idle) = report.timeline.iter().rfind(|moment| moment.at_s <= idle_until_s && !moment.nodes.is_empty()) else {
@@ -50,14 +50,15 @@ pub fn user_memory(report: &RunReport) -> Vec<Figure> {
         mebibytes(before),
         mebibytes(after)
     );
-    vec![Figure::cost("idle user", after.saturating_sub(before) as f64 / users as f64, "bytes").with_detail(detail)]
+    vec![HeadlineMetric::cost("idle user", after.saturating_sub(before) as f64 / users as f64, "bytes").with_detail(detail)]
 }
 
 /// Returns the share of expected deliveries that arrived, and the replay latency after a disconnect.
-pub fn jitter(report: &RunReport) -> Vec<Figure> {
+pub fn jitter(report: &RunReport) -> Vec<HeadlineMetric> {
     let integrity = &report.integrity;
     let share = integrity.delivered as f64 * 100.0 / integrity.due.max(1) as f64;
-    let mut results = vec![Figure::gain("delivered", share, "%").with_detail(format!("{} of {}", integrity.delivered, integrity.due))];
+    let mut results =
+        vec![HeadlineMetric::gain("delivered", share, "%").with_detail(format!("{} of {}", integrity.delivered, integrity.due))];
     if let (Some(replay), Some(resume)) = (from_intended(report, "replay"), from_intended(report, "resume")) {
         let detail = format!(
             "from the intended time, for {} messages missed in {} disconnects; catch-up after a disconnect: p99 {:.2} s",
@@ -65,13 +66,13 @@ pub fn jitter(report: &RunReport) -> Vec<Figure> {
             resume.count,
             resume.p99_us as f64 / 1e6
         );
-        results.push(Figure::cost("replay p99", replay.p99_us as f64 / 1e6, "s").with_detail(detail));
+        results.push(HeadlineMetric::cost("replay p99", replay.p99_us as f64 / 1e6, "s").with_detail(detail));
     }
     results
 }
 
 /// Returns the longest recovery time for each kind of fault.
-pub fn chaos(report: &RunReport) -> Vec<Figure> {
+pub fn chaos(report: &RunReport) -> Vec<HeadlineMetric> {
     let mut names: Vec<_> = report.faults.iter().map(|fault| fault.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
@@ -79,13 +80,15 @@ pub fn chaos(report: &RunReport) -> Vec<Figure> {
         let times = report.faults.iter().filter(|fault| fault.name == name);
         let times: Vec<_> = times.filter_map(|fault| Some(fault.until_s? - fault.at_s)).collect();
         let longest = times.iter().copied().reduce(f64::max)?;
-        Some(Figure::cost(format!("{name}, until ready again"), longest, "s").with_detail(format!("the longest of {}", times.len())))
+        Some(
+            HeadlineMetric::cost(format!("{name}, until ready again"), longest, "s").with_detail(format!("the longest of {}", times.len())),
+        )
     });
     recovery_times.collect()
 }
 
 /// Returns memory growth per hour, and the delivery p99 of the run's last tenth divided by that of its second tenth.
-pub fn soak(report: &RunReport) -> Vec<Figure> {
+pub fn soak(report: &RunReport) -> Vec<HeadlineMetric> {
     let timeline = &report.timeline;
     let tenth = timeline.len() / 10;
     if tenth == 0 {
@@ -102,28 +105,28 @@ pub fn soak(report: &RunReport) -> Vec<Figure> {
         let first = mean(early, &memory);
         let last = mean(late, &memory);
         let detail = format!("{first:.1} MiB in the second tenth of the run, {last:.1} MiB in the last");
-        results.push(Figure::cost("memory of the nodes", (last - first) / hours, "MiB/hour").with_detail(detail));
+        results.push(HeadlineMetric::cost("memory of the nodes", (last - first) / hours, "MiB/hour").with_detail(detail));
     }
     let p99 = |moment: &Moment| moment.actions.get("deliver").map_or(0.0, |stats| stats.p99_us as f64 / 1000.0);
     let first = mean(early, &p99);
     let last = mean(late, &p99);
     if first > 0.0 {
         let detail = format!("{first:.2} ms early in the run, {last:.2} ms at the end");
-        results.push(Figure::cost("delivery p99, last tenth over second", last / first, "×").with_detail(detail));
+        results.push(HeadlineMetric::cost("delivery p99, last tenth over second", last / first, "×").with_detail(detail));
     }
     results
 }
 
 /// Returns the delivery rate of the highest step that met every threshold.
-pub fn capacity(report: &RunReport, loads: &[f64], last_passed: Option<usize>, reason: &str) -> Vec<Figure> {
+pub fn capacity(report: &RunReport, loads: &[f64], last_passed: Option<usize>, reason: &str) -> Vec<HeadlineMetric> {
     let Some(index) = last_passed else {
-        return vec![Figure::gain("capacity", 0.0, "deliveries/s").with_detail(format!("the first step already failed: {reason}"))];
+        return vec![HeadlineMetric::gain("capacity", 0.0, "deliveries/s").with_detail(format!("the first step already failed: {reason}"))];
     };
     let phase = &report.phases[index];
     let per_second = |name: &str| phase.actions.iter().find(|action| action.name == name).map_or(0.0, |action| action.per_second);
     let users = report.integrity.receivers;
     let detail = format!("{:.0} posts/s by {users} users at load {}; then {reason}", per_second("post"), loads[index]);
-    vec![Figure::gain("capacity", per_second("deliver"), "deliveries/s").with_detail(detail)]
+    vec![HeadlineMetric::gain("capacity", per_second("deliver"), "deliveries/s").with_detail(detail)]
 }
 
 #[cfg(test)]

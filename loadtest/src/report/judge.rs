@@ -25,7 +25,7 @@ pub enum Metric {
     PerSecond(ActionKind),
     /// The statistic `at` of the latency of the action `deed`.
     Latency {
-        deed: ActionKind,
+        action: ActionKind,
         from_intended: bool,
         at: Statistic,
     },
@@ -67,7 +67,7 @@ impl Metric {
     }
 
     fn latency<'a>(&self, actions: &'a [Action]) -> Option<&'a Latency> {
-        let Self::Latency { deed: kind, from_intended, .. } = self else { return None };
+        let Self::Latency { action: kind, from_intended, .. } = self else { return None };
         let action = find_action(actions, *kind)?;
         if *from_intended { action.from_intended.as_ref() } else { action.from_actual.as_ref() }
     }
@@ -114,8 +114,8 @@ pub(crate) fn measure(name: &str, actions: &[Action]) -> Result<Option<f64>, Str
     let mut errors = 0_u64;
     let mut attempts = 0_u64;
     for action in actions.iter().filter(|action| kinds.iter().any(|kind| kind.text() == action.name)) {
-        errors += action.refused + if rate == "error_percent" { action.put_off } else { 0 };
-        attempts += action.done + action.refused + action.put_off;
+        errors += action.refused + if rate == "error_percent" { action.deferred } else { 0 };
+        attempts += action.done + action.refused + action.deferred;
     }
     // Users connect before the first phase, so a later one may have no attempt.
     Ok((attempts > 0 || subject == "connect").then(|| errors as f64 * 100.0 / attempts.max(1) as f64))
@@ -181,8 +181,8 @@ pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<S
         return None;
     }
     let mut reasons: Vec<_> = missed.iter().map(describe).collect();
-    let with_errors = phase.actions.iter().filter(|action| action.refused + action.put_off > 0);
-    reasons.extend(with_errors.map(|action| format!("{}: {} refused, {} retried", action.name, action.refused, action.put_off)));
+    let with_errors = phase.actions.iter().filter(|action| action.refused + action.deferred > 0);
+    reasons.extend(with_errors.map(|action| format!("{}: {} refused, {} retried", action.name, action.refused, action.deferred)));
     let lag_ms = phase.lag_p99_us as f64 / 1000.0;
     let cpu = phase.generator_cpu_percent;
     let is_mostly_lag = |threshold: &Threshold| is_latency(&threshold.name) && threshold.found.is_some_and(|ms| lag_ms > ms / 2.0);
@@ -265,11 +265,11 @@ impl RunReport {
     }
 
     /// Fails a run that did not produce the result that its command exists for.
-    pub(crate) fn set_figures(&mut self, figures: Vec<super::Figure>) {
-        if figures.is_empty() {
+    pub(crate) fn set_metrics(&mut self, metrics: Vec<super::HeadlineMetric>) {
+        if metrics.is_empty() {
             self.exit_code = RED;
         }
-        self.figures = figures;
+        self.metrics = metrics;
     }
 
     /// Sets the certification, which also depends on the figures of slow time.
@@ -283,7 +283,7 @@ impl RunReport {
         if lag > LAG_US_MAX {
             reasons.push(format!("1 % of actions were sent more than {:.1} ms late; this machine is overloaded", lag as f64 / 1000.0));
         }
-        if slow_time::saturated_s(&self.figures) > 0.0 {
+        if slow_time::saturated_s(&self.metrics) > 0.0 {
             reasons.push("the real machine was saturated; raise --slow-time".to_owned());
         }
         self.generator.rule = CERTIFICATION_RULE.to_owned();

@@ -55,7 +55,7 @@ fn interrupted_run_neither_meets_nor_misses_its_thresholds() {
 fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
     let changes: [fn(&mut Integrity); 8] = [
         |it| it.lost = 1,
-        |it| it.doubled = 1,
+        |it| it.duplicated = 1,
         |it| it.reordered = 1,
         |it| it.unauthorised = 1,
         |it| it.wrong = 1,
@@ -94,7 +94,7 @@ fn saturated_harness_passes_a_met_threshold_and_leaves_a_missed_one_open() {
 
 #[test]
 fn error_rates_are_shares_of_all_attempts() {
-    let action = |name: &str, done, refused, put_off| Action { name: name.to_owned(), done, refused, put_off, ..Action::default() };
+    let action = |name: &str, done, refused, deferred| Action { name: name.to_owned(), done, refused, deferred, ..Action::default() };
     let actions = vec![action("post", 90, 2, 8), action("read", 100, 0, 0), action("deliver", 5_000, 0, 0), action("connect", 3, 0, 1)];
     let rates = [("post.error", 10.0), ("post.refused", 2.0), ("all.error", 5.0), ("all.refused", 1.0), ("connect.error", 25.0)];
     for (name, percent) in rates {
@@ -158,7 +158,7 @@ fn unfinished_or_idle_run_fails() {
     tally.record_done(ActionKind::Connect, 10, 10);
     idle.actions = tally.actions(1.0);
     assert_eq!(exit_code(idle.clone(), &[]), RED);
-    tally.of_mut(ActionKind::Post).begun = 5;
+    tally.of_mut(ActionKind::Post).started = 5;
     tally.of_mut(ActionKind::Post).refused = 5;
     let mut refused = RunReport { actions: tally.actions(1.0), ..idle };
     refused.judge_with(&[], true);

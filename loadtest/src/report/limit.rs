@@ -15,7 +15,7 @@ pub enum Limit {
     /// The node handled the offered load with capacity to spare.
     NotReached,
     /// The node deferred requests because of its configured limits or because of overload.
-    PutOff { percent: f64 },
+    Deferred { percent: f64 },
     /// The node and the load generator together saturated all cores.
     Full,
     /// Requests queued up faster than the node handled them.
@@ -28,8 +28,8 @@ impl Limit {
         let percent = deferred_percent(&report.actions);
         // A lost connection also defers requests, which says nothing about a limit.
         if percent >= DEFERRED_PERCENT_MIN && !has_measured_fault(report) {
-            Self::PutOff { percent }
-        } else if busy_percent(report) >= SATURATED_CPU_PERCENT || slow_time::saturated_s(&report.figures) > 0.0 {
+            Self::Deferred { percent }
+        } else if busy_percent(report) >= SATURATED_CPU_PERCENT || slow_time::saturated_s(&report.metrics) > 0.0 {
             Self::Full
         } else if post.and_then(|post| post.from_intended.as_ref()).is_some_and(|latency| latency.p50_us > QUEUED_LATENCY_US) {
             Self::Behind
@@ -42,7 +42,7 @@ impl Limit {
     pub fn text(self) -> String {
         match self {
             Self::NotReached => "this is the offered load, not the node's limit".to_owned(),
-            Self::PutOff { percent } => format!("the node was saturated and deferred {percent:.0} % of requests"),
+            Self::Deferred { percent } => format!("the node was saturated and deferred {percent:.0} % of requests"),
             Self::Full => "this is near the limit on this machine: all cores were busy".to_owned(),
             Self::Behind => "this is the node's limit: further requests were queued".to_owned(),
         }
@@ -52,7 +52,7 @@ impl Limit {
 fn deferred_percent(actions: &[Action]) -> f64 {
     // Connection attempts are not requests.
     let (deferred, total) =
-        actions.iter().filter(|it| it.name != "connect").fold((0, 0), |(deferred, total), it| (deferred + it.put_off, total + it.count));
+        actions.iter().filter(|it| it.name != "connect").fold((0, 0), |(deferred, total), it| (deferred + it.deferred, total + it.count));
     // Deliveries are not requests either.
     let delivered: u64 = actions.iter().filter(|it| DELIVERY_ACTIONS.contains(&it.name.as_str())).map(|it| it.count).sum();
     deferred as f64 * 100.0 / (total - delivered).max(1) as f64
@@ -89,7 +89,7 @@ mod tests {
             tally.record_done(ActionKind::Post, post_us, post_us);
             tally.record_done(ActionKind::Deliver, post_us, post_us);
         }
-        tally.of_mut(ActionKind::Post).put_off = deferred;
+        tally.of_mut(ActionKind::Post).deferred = deferred;
         let phase = |from_s, to_s, measured| Phase { from_s, to_s, measured, ..Phase::default() };
         let moment = |at_s, cpu_percent| Moment { at_s, nodes: vec![NodeMoment { cpu_percent, memory_bytes: 0 }], ..Moment::default() };
         RunReport {
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn limit_is_reported_only_when_the_node_cannot_keep_up() {
         assert_eq!(Limit::of(&report(1_000, 0, 60.0)), Limit::NotReached);
-        assert_eq!(Limit::of(&report(1_000, 20, 60.0)), Limit::PutOff { percent: 20.0 });
+        assert_eq!(Limit::of(&report(1_000, 20, 60.0)), Limit::Deferred { percent: 20.0 });
         assert_eq!(Limit::of(&report(1_000, 0, 190.0)), Limit::Full);
         assert_eq!(Limit::of(&report(2_000_000, 0, 60.0)), Limit::Behind);
     }

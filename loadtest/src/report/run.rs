@@ -40,7 +40,8 @@ pub struct RunReport {
     pub integrity: Integrity,
     pub generator: Generator,
     pub thresholds: Vec<Threshold>,
-    pub figures: Vec<Figure>,
+    #[serde(rename = "figures")]
+    pub metrics: Vec<HeadlineMetric>,
 }
 
 /// Green: every acknowledged message was delivered once, in order, to exactly the authorised recipients.
@@ -55,7 +56,8 @@ pub enum Verdict {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ScenarioEcho {
     pub name: String,
-    pub about: String,
+    #[serde(rename = "about")]
+    pub description: String,
     pub seed: u64,
     /// The effective scenario, as TOML.
     pub toml: String,
@@ -130,7 +132,8 @@ pub struct Action {
     /// Number rejected permanently.
     pub refused: u64,
     /// Number rejected temporarily and retried.
-    pub put_off: u64,
+    #[serde(rename = "put_off")]
+    pub deferred: u64,
     /// Completions per second over the measured phases; for `connect` and `resume`, over all phases.
     pub per_second: f64,
     /// Latency from the intended send time, as a user would experience it. An unanswered request counts with the time that it waited.
@@ -162,14 +165,14 @@ pub struct Latency {
 pub struct Moment {
     pub at_s: f64,
     /// Keyed by `Action` name; actions that did not occur are omitted.
-    pub actions: BTreeMap<String, Beat>,
+    pub actions: BTreeMap<String, SecondLatency>,
     pub connections: u64,
     /// Ordered requests in flight at the end of this second.
     #[serde(default)]
     pub unanswered: u64,
     /// Integrity violations so far.
-    #[serde(default)]
-    pub offences: u64,
+    #[serde(rename = "offences", default)]
+    pub violations: u64,
     pub lag_p99_us: u64,
     /// CPU use of the busiest worker, as a percentage of one core.
     pub generator_cpu_percent: f64,
@@ -195,7 +198,7 @@ pub struct Sliced {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Beat {
+pub struct SecondLatency {
     pub count: u64,
     /// From the intended time.
     pub p50_us: u64,
@@ -216,7 +219,8 @@ pub struct Integrity {
     pub rooms: u64,
     pub receivers: u64,
     /// Ordered requests sent.
-    pub asked: u64,
+    #[serde(rename = "asked")]
+    pub submitted: u64,
     pub acked: u64,
     pub refused: u64,
     pub unknown: u64,
@@ -226,7 +230,8 @@ pub struct Integrity {
     /// Deliveries fetched from history after a `gap` or `behind`.
     pub paged: u64,
     pub lost: u64,
-    pub doubled: u64,
+    #[serde(rename = "doubled")]
+    pub duplicated: u64,
     pub reordered: u64,
     pub unauthorised: u64,
     /// Other violations, such as conflicting events, unrequested events and timeouts.
@@ -235,7 +240,8 @@ pub struct Integrity {
     pub uncompared: u64,
     pub rooms_audited: u64,
     /// The first violations; the counters include all of them.
-    pub offences: Vec<Offence>,
+    #[serde(rename = "offences")]
+    pub violations: Vec<ReportedViolation>,
     /// Why verification did not finish. If present, the counts are partial.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<String>,
@@ -249,9 +255,10 @@ pub struct Integrity {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Offending {
+pub enum ViolationKind {
     Lost,
-    Doubled,
+    #[serde(rename = "doubled")]
+    Duplicated,
     Reordered,
     Unauthorised,
     Wrong,
@@ -259,13 +266,14 @@ pub enum Offending {
 
 /// An integrity violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Offence {
-    pub kind: Offending,
+pub struct ReportedViolation {
+    pub kind: ViolationKind,
     pub room: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
     /// Description naming the message and the affected user.
-    pub what: String,
+    #[serde(rename = "what")]
+    pub description: String,
 }
 
 /// Load generator statistics.
@@ -300,7 +308,7 @@ pub struct Threshold {
 
 /// A headline result.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Figure {
+pub struct HeadlineMetric {
     pub name: String,
     pub value: f64,
     pub unit: String,
@@ -322,7 +330,7 @@ impl Action {
 
 impl Integrity {
     pub(crate) fn violations(&self) -> u64 {
-        self.lost + self.doubled + self.reordered + self.unauthorised + self.wrong
+        self.lost + self.duplicated + self.reordered + self.unauthorised + self.wrong
     }
 }
 

@@ -6,7 +6,7 @@ use super::conclusion::Conclusion;
 use super::diagnosis::Diagnosis;
 use super::sections::{self, Page};
 use super::table::Table;
-use super::{Figure, RunReport, summary};
+use super::{HeadlineMetric, RunReport, summary};
 
 const VIOLATIONS_MAX: usize = 8;
 
@@ -44,10 +44,10 @@ pub fn screen(report: &RunReport) -> String {
 }
 
 pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
-    let figures = Figure::table(&report.figures);
+    let metrics = HeadlineMetric::table(&report.metrics);
     let has_passed = Conclusion::of(report) == Conclusion::Passed;
-    if report.has_only_figures() {
-        return if has_passed { figures.to_string() } else { format!("{figures}{}\n", summary::sentence_with(report, diagnosis)) };
+    if report.has_only_metrics() {
+        return if has_passed { metrics.to_string() } else { format!("{metrics}{}\n", summary::sentence_with(report, diagnosis)) };
     }
     let mut out = String::new();
     sections::environment(report, &mut out);
@@ -59,7 +59,7 @@ pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     sections::violations(&report.integrity, VIOLATIONS_MAX).iter().for_each(|violation| out.paragraph("", violation));
     sections::thresholds(report, &mut out);
     out.heading("Result");
-    out.table(&figures);
+    out.table(&metrics);
     sections::notes(report, &mut out);
     if has_passed {
         out.paragraph("", "GREEN: every acknowledged message was delivered once and in order");

@@ -21,7 +21,7 @@ pub fn environment(report: &RunReport, out: &mut impl Page) {
     let RunReport { machine, server, scenario, integrity, elapsed_s, .. } = report;
     let size = format!("{} in {}", counted(report.generator.connections, "connection"), counted(integrity.rooms, "room"));
     out.facts(&[
-        ("scenario", format!("{} · {}", scenario.name, scenario.about)),
+        ("scenario", format!("{} · {}", scenario.name, scenario.description)),
         ("run", format!("{} · {size} · seed {} · {elapsed_s:.0} s", report.id, scenario.seed)),
         ("node", format!("{} at {}", server.version.as_deref().unwrap_or("version unknown"), server.address)),
         ("machine", format!("{} × {}, {} GiB, {}", machine.processors, machine.model, machine.memory_bytes >> 30, machine.system)),
@@ -34,9 +34,9 @@ pub fn environment(report: &RunReport, out: &mut impl Page) {
 /// Describes the first `max` violations, and counts the others.
 pub fn violations(integrity: &Integrity, max: usize) -> Vec<String> {
     let mut lines = Vec::new();
-    for violation in integrity.offences.iter().take(max) {
+    for violation in integrity.violations.iter().take(max) {
         let seq = violation.seq.map_or_else(String::new, |seq| format!(", seq {seq}"));
-        lines.push(format!("{:?} in room {}{seq}: {}", violation.kind, violation.room, violation.what));
+        lines.push(format!("{:?} in room {}{seq}: {}", violation.kind, violation.room, violation.description));
     }
     let unlisted = integrity.violations().saturating_sub(lines.len() as u64);
     lines.extend((unlisted > 0).then(|| format!("{} more violations are not listed", grouped(unlisted))));
@@ -45,7 +45,7 @@ pub fn violations(integrity: &Integrity, max: usize) -> Vec<String> {
 
 /// What limits the meaning of the results.
 pub fn notes(report: &RunReport, out: &mut impl Page) {
-    if let Some(note) = slow_time::note(&report.figures) {
+    if let Some(note) = slow_time::note(&report.metrics) {
         out.paragraph("note", note);
     }
     if !report.generator.certified {
@@ -111,7 +111,7 @@ pub fn latencies(report: &RunReport, out: &mut impl Page) {
         .value("max", |it| at(&it.from_intended, |it| it.max_us))
         .value("sent p99", |it| at(&it.from_actual, |it| it.p99_us))
         .value("refused", |it| grouped(it.refused))
-        .value("retried", |it| grouped(it.put_off))
+        .value("retried", |it| grouped(it.deferred))
         .value("late", |it| grouped(it.late + it.unanswered()));
     out.heading(&format!("Latency in the measured {:.0} s of {:.0} s", report.measured_s(), report.duration_s()));
     out.table(&table);
@@ -162,12 +162,16 @@ pub fn generator(report: &RunReport, out: &mut impl Page) {
 }
 
 pub fn integrity(integrity: &Integrity, out: &mut impl Page) {
-    let Integrity { asked, acked, refused, unknown, due, delivered, paged, lost, doubled, reordered, unauthorised, wrong, .. } = integrity;
+    let Integrity { submitted, acked, refused, unknown, due, delivered, paged, lost, duplicated, reordered, unauthorised, wrong, .. } =
+        integrity;
     out.heading("Message integrity in the whole run, including warm-up and drain");
     out.facts(&[
-        ("requests", format!("sent {asked} · acknowledged {acked} · refused {refused} · unanswered {unknown}")),
+        ("requests", format!("sent {submitted} · acknowledged {acked} · refused {refused} · unanswered {unknown}")),
         ("deliveries", format!("expected {due} · received {delivered} ({paged} from history)")),
-        ("violations", format!("lost {lost} · duplicated {doubled} · reordered {reordered} · unauthorised {unauthorised} · wrong {wrong}")),
+        (
+            "violations",
+            format!("lost {lost} · duplicated {duplicated} · reordered {reordered} · unauthorised {unauthorised} · wrong {wrong}"),
+        ),
         ("rooms", format!("{} of {} audited through the history API", integrity.rooms_audited, integrity.rooms)),
     ]);
     if let Some(history) = &integrity.history {

@@ -1,6 +1,6 @@
 //! Pure. How a report says that it was measured in slow time. It does so with figures, which every format and release can show.
 
-use super::Figure;
+use super::HeadlineMetric;
 
 const FACTOR: &str = "slow time";
 const SATURATED: &str = "machine saturated";
@@ -31,40 +31,40 @@ impl MachineLoad {
     }
 }
 
-pub fn figures(factor: u32, real_cores: u32, load: MachineLoad) -> Vec<Figure> {
+pub fn metrics(factor: u32, real_cores: u32, load: MachineLoad) -> Vec<HeadlineMetric> {
     let cores = format!("{real_cores} real cores act as {} virtual cores", real_cores * factor);
     let mean_percent = load.busy_percent_sum / f64::from(load.seconds.max(1));
     let busy = format!("of {} s; the real machine was {mean_percent:.0} % busy on average", load.seconds);
     vec![
-        Figure::cost(FACTOR, factor.into(), "times").with_detail(cores),
-        Figure::cost(SATURATED, load.saturated_seconds.into(), "s").with_detail(busy),
+        HeadlineMetric::cost(FACTOR, factor.into(), "times").with_detail(cores),
+        HeadlineMetric::cost(SATURATED, load.saturated_seconds.into(), "s").with_detail(busy),
     ]
 }
 
 /// Whether the figure describes slow time and is no result. The name of a stage may follow its own.
-pub fn is_condition(figure: &Figure) -> bool {
-    figure.name.starts_with(FACTOR) || figure.name.starts_with(SATURATED)
+pub fn is_condition(metric: &HeadlineMetric) -> bool {
+    metric.name.starts_with(FACTOR) || metric.name.starts_with(SATURATED)
 }
 
-fn factor_figure(figures: &[Figure]) -> Option<&Figure> {
-    figures.iter().find(|figure| figure.name.starts_with(FACTOR))
+fn factor_metric(metrics: &[HeadlineMetric]) -> Option<&HeadlineMetric> {
+    metrics.iter().find(|metric| metric.name.starts_with(FACTOR))
 }
 
 /// 1 in real time.
-pub fn factor(figures: &[Figure]) -> u32 {
-    factor_figure(figures).map_or(1, |figure| figure.value as u32)
+pub fn factor(metrics: &[HeadlineMetric]) -> u32 {
+    factor_metric(metrics).map_or(1, |metric| metric.value as u32)
 }
 
 /// The longest time for which the real machine was saturated in any stage.
-pub fn saturated_s(figures: &[Figure]) -> f64 {
-    figures.iter().filter(|figure| figure.name.starts_with(SATURATED)).map(|figure| figure.value).fold(0.0, f64::max)
+pub fn saturated_s(metrics: &[HeadlineMetric]) -> f64 {
+    metrics.iter().filter(|metric| metric.name.starts_with(SATURATED)).map(|metric| metric.value).fold(0.0, f64::max)
 }
 
 /// The sentences that must accompany the results. `None` in real time.
-pub fn note(figures: &[Figure]) -> Option<String> {
-    let Figure { value: factor, detail: cores, .. } = factor_figure(figures)?;
+pub fn note(metrics: &[HeadlineMetric]) -> Option<String> {
+    let HeadlineMetric { value: factor, detail: cores, .. } = factor_metric(metrics)?;
     let mut note = format!("Measured in slow time with a factor of {factor}: {cores}.");
-    let seconds = saturated_s(figures);
+    let seconds = saturated_s(metrics);
     if seconds > 0.0 {
         note += &format!(" The real machine was SATURATED for {seconds} s, which may have limited the results; raise --slow-time.");
     }
@@ -81,8 +81,8 @@ mod tests {
         [40.0, 95.0, 99.0].into_iter().for_each(|percent| load.add_second(percent));
         let first_stage = load;
         [50.0, 70.0].into_iter().for_each(|percent| load.add_second(percent));
-        assert!(note(&figures(5, 2, first_stage)).unwrap().contains("SATURATED for 2 s"));
-        let second = figures(5, 2, load.since(first_stage));
+        assert!(note(&metrics(5, 2, first_stage)).unwrap().contains("SATURATED for 2 s"));
+        let second = metrics(5, 2, load.since(first_stage));
         assert_eq!(note(&second).unwrap(), "Measured in slow time with a factor of 5: 2 real cores act as 10 virtual cores.");
         assert_eq!(second[1].detail, "of 2 s; the real machine was 60 % busy on average");
         assert_eq!((factor(&second), factor(&[]), note(&[])), (5, 1, None));

@@ -15,7 +15,7 @@ const VIOLATIONS_MAX: usize = 3;
 
 pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut text = wrap(&sentence_with(report, diagnosis));
-    text.extend(slow_time::note(&report.figures).map(|note| wrap(&note)));
+    text.extend(slow_time::note(&report.metrics).map(|note| wrap(&note)));
     text.extend(diagnosis.warnings.iter().map(|warning| wrap(&format!("Warning: {warning}."))));
     writeln!(text).ok();
     write_details(report, &mut text).ok();
@@ -82,7 +82,7 @@ fn viewer_throughput(report: &RunReport, lag_note: &str) -> Option<String> {
 fn problems(integrity: &Integrity) -> Option<String> {
     let kinds = [
         (integrity.lost, "lost"),
-        (integrity.doubled, "duplicated"),
+        (integrity.duplicated, "duplicated"),
         (integrity.reordered, "out of order"),
         (integrity.unauthorised, "delivered to unauthorised users"),
         (integrity.wrong, "other errors"),

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::measure::{ActionKind, Tally};
-use crate::report::{Fault, Generator, Node, Offence, Offending, Phase, Verdict};
+use crate::report::{Fault, Generator, Node, Phase, ReportedViolation, Verdict, ViolationKind};
 
 fn report() -> RunReport {
     let mut tally = Tally::default();
@@ -48,9 +48,10 @@ fn summary_states_verdict_throughput_and_limit() {
 fn failed_run_lists_violations_and_fits_the_screen() {
     let mut red = report();
     red.verdict = Verdict::Red;
-    let what = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
-    let violation = Offence { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), what };
-    (red.integrity.lost, red.integrity.offences) = (1_200, vec![violation; 20]);
+    let description = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
+    let violation =
+        ReportedViolation { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), description };
+    (red.integrity.lost, red.integrity.violations) = (1_200, vec![violation; 20]);
     red.integrity.delivered -= 1_200;
     let output = summary_with(&red, &Diagnosis::default());
     assert_fits_screen(&output);

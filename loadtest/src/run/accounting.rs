@@ -26,7 +26,8 @@ pub struct Accounting {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     /// Ordered requests submitted, and how many of them were acknowledged or rejected.
-    pub asked: u64,
+    #[serde(rename = "asked")]
+    pub submitted: u64,
     pub acked: u64,
     pub refused: u64,
     /// Events that a device first received in a history page.
@@ -35,7 +36,7 @@ pub struct Counts {
 
 impl Counts {
     pub fn merge(&mut self, other: Self) {
-        self.asked += other.asked;
+        self.submitted += other.submitted;
         self.acked += other.acked;
         self.refused += other.refused;
         self.paged += other.paged;

@@ -16,7 +16,7 @@ use crate::audit::{PAGE_SIZE, RETRY_TIMEOUT};
 use crate::client::{Error, Target, is_temporary};
 use crate::history::Entry;
 use crate::plan::{Population, Room};
-use crate::report::Offending;
+use crate::report::ViolationKind;
 
 const CONCURRENT_ROOMS: usize = 8;
 /// A checkpoint reads a sample, and slowly, because all users are still connected and further phases follow.

@@ -24,7 +24,7 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         .sum();
     let phases = collector.phases();
     let actions = collector.actions();
-    let generator = collector.generator(u64::from(scenario.people.users + setup.prepared.viewers()));
+    let generator = collector.generator(u64::from(scenario.population.users + setup.prepared.viewers()));
     let (timeline, slices) = collector.into_timeline();
     RunReport {
         format: FORMAT,
@@ -37,7 +37,7 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         exit_code: report::judge::RED,
         scenario: ScenarioEcho {
             name: scenario.name.clone(),
-            about: scenario.about.clone(),
+            description: scenario.description.clone(),
             seed: scenario.seed,
             toml: scenario.to_toml(),
         },
@@ -56,7 +56,7 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         slices,
         integrity,
         thresholds: Vec::new(),
-        figures: Vec::new(),
+        metrics: Vec::new(),
     }
 }
 

@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::job::{Outcome, SecondStats};
 use super::slices::Slices;
 use crate::measure::{ActionKind, Tally};
-use crate::report::{self, Generator, Integrity, Moment, NodeMoment, Offending, Slice};
+use crate::report::{self, Generator, Integrity, Moment, NodeMoment, Slice, ViolationKind};
 use crate::scenario::{Scenario, warm_up_us};
 
 #[derive(Debug)]
@@ -40,7 +40,7 @@ impl Collector {
     pub fn new(scenario: &Scenario, workers: u32) -> Self {
         let phases = vec![Tally::default(); scenario.phase.len()];
         let busy_us = vec![(0, 0); scenario.phase.len()];
-        let measured_s = scenario.phase.iter().filter(|phase| phase.measured).map(|phase| phase.lasts.seconds()).sum();
+        let measured_s = scenario.phase.iter().filter(|phase| phase.measured).map(|phase| phase.duration.seconds()).sum();
         let scenario = scenario.clone();
         let seconds = BTreeMap::new();
         let timeline = Vec::new();
@@ -58,7 +58,7 @@ impl Collector {
         pending.connections += second.connections;
         pending.cpu_us_max = pending.cpu_us_max.max(second.cpu_us);
         pending.unanswered += second.unanswered;
-        pending.violations += second.offences;
+        pending.violations += second.violations;
         pending.workers_reported += 1;
         if pending.workers_reported < self.workers {
             return None;
@@ -80,7 +80,7 @@ impl Collector {
             actions: pending.tally.samples().collect(),
             connections: pending.connections,
             unanswered: pending.unanswered,
-            offences: pending.violations,
+            violations: pending.violations,
             lag_p99_us: pending.tally.lag.at(0.99),
             generator_cpu_percent: pending.cpu_us_max as f64 / 10_000.0,
             nodes: nodes(),
@@ -126,7 +126,7 @@ impl Collector {
         let midpoint = (f64::from(second) + 0.5).min(self.duration_s() - 1e-6);
         let mut phase_end = 0.0;
         let index = self.scenario.phase.iter().position(|phase| {
-            phase_end += phase.lasts.seconds();
+            phase_end += phase.duration.seconds();
             midpoint < phase_end
         });
         index.unwrap_or(self.scenario.phase.len() - 1)
@@ -158,7 +158,7 @@ impl Collector {
         let phases = self.scenario.phase.iter().zip(&self.phases).zip(&self.busy_us).map(|((phase, tally), busy)| {
             let name = phase.name.clone();
             let measured = phase.measured;
-            let duration_s = phase.lasts.seconds();
+            let duration_s = phase.duration.seconds();
             let to_s = (from_s + duration_s).min(self.duration_s());
             let lag_p99_us = tally.lag.at(0.99);
             let generator_cpu_percent = percent(*busy);
@@ -211,11 +211,11 @@ fn percent((busy_us, seconds): (u64, u64)) -> f64 {
 pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
     let mut sum = Outcome::default();
     outcomes.into_iter().for_each(|outcome| sum.merge(outcome));
-    let violations = &sum.offences;
+    let violations = &sum.violations;
     Integrity {
         rooms,
         receivers: sum.receivers,
-        asked: sum.counts.asked,
+        submitted: sum.counts.submitted,
         acked: sum.counts.acked,
         refused: sum.counts.refused,
         unknown: sum.unknown,
@@ -223,13 +223,13 @@ pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
         delivered: sum.delivered,
         paged: sum.counts.paged,
         lost: violations.count(Offending::Lost),
-        doubled: violations.count(Offending::Doubled),
+        duplicated: violations.count(Offending::Duplicated),
         reordered: violations.count(Offending::Reordered),
         unauthorised: violations.count(Offending::Unauthorised),
         wrong: violations.count(Offending::Wrong),
         uncompared: sum.uncompared,
         rooms_audited: sum.rooms_audited.len() as u64,
-        offences: sum.offences.kept,
+        violations: sum.violations.reported,
         unfinished: sum.unfinished,
         history: None,
         checker: None,
@@ -252,7 +252,7 @@ mod tests {
         tally.record_done(ActionKind::Post, us, us);
         tally.record_done(ActionKind::Connect, us, us);
         tally.lag.record(us);
-        SecondStats { number, tally, connections: 5, cpu_us: us, unanswered: 1, offences: 0 }
+        SecondStats { number, tally, connections: 5, cpu_us: us, unanswered: 1, violations: 0 }
     }
 
     #[test]

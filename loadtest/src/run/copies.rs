@@ -48,7 +48,7 @@ impl Copies {
 
     /// The users of one copy who are in no room.
     pub fn idle_users(&self) -> usize {
-        (0..self.scenario.people.users).filter(|user| self.population.rooms_of(*user).is_empty()).count()
+        (0..self.scenario.population.users).filter(|user| self.population.rooms_of(*user).is_empty()).count()
     }
 
     /// Creates what is missing for `Scenario::copies(count)`. No request of an earlier step may still be in progress.
@@ -144,7 +144,7 @@ mod tests {
     fn users_beyond_the_rooms_are_idle() {
         let mut scenario = built_in("example").unwrap();
         assert_eq!(Copies::new(&scenario).idle_users(), 0);
-        scenario.people.users = 1_000;
+        scenario.population.users = 1_000;
         assert!((800..=900).contains(&Copies::new(&scenario).idle_users()));
     }
 

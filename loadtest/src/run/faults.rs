@@ -33,7 +33,7 @@ pub struct FaultInjector {
 pub enum Step {
     Cut {
         share: f64,
-        away_us: u64,
+        offline_us: u64,
     },
     /// A node fault has started or has recovered.
     Report(report::Fault),
@@ -73,16 +73,16 @@ impl FaultInjector {
         let Some((_, fault)) = self.due.pop_front() else { return std::future::pending().await };
         let mut record = report::Fault { name: fault.kind.text().to_owned(), at_s: self.now_s(), until_s: None, detail: String::new() };
         if fault.kind == FaultKind::Cut {
-            let outage = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { "immediate reconnect".to_owned() };
+            let outage = if fault.duration.us() > 0 { format!("offline for {}", fault.duration) } else { "immediate reconnect".to_owned() };
             record.detail = format!("{:.0} % of the connections, {outage}", fault.share * 100.0);
             self.records.push(record);
-            return Ok(Step::Cut { share: fault.share, away_us: fault.away.us() });
+            return Ok(Step::Cut { share: fault.share, away_us: fault.duration.us() });
         }
         let clock = self.clock;
-        let duration = fault.away.duration();
+        let duration = fault.duration.duration();
         let node_faults = self.node_faults;
         self.node_faults += 1;
-        record.detail = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { String::new() };
+        record.detail = if fault.duration.us() > 0 { format!("offline for {}", fault.duration) } else { String::new() };
         let cluster = self.cluster.clone();
         let node = self.node.clone();
         let task = tokio::spawn(async move {

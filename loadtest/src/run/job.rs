@@ -27,7 +27,8 @@ pub struct Job {
     pub worker: u32,
     pub workers: u32,
     /// The nodes to connect to, and the source addresses.
-    pub places: TargetConfig,
+    #[serde(rename = "places")]
+    pub targets: TargetConfig,
     /// The accounts of this worker's users, sorted by account number.
     pub accounts: Vec<(u32, TestUser)>,
     /// Indexed by room number: each room's ID and its head before the run.
@@ -118,7 +119,11 @@ pub enum CoordinatorMessage {
     /// Run these phases, starting at this time on the run clock.
     Go { at_us: u64, phases: Range<usize> },
     /// Cut this share of the connections for `away_us`.
-    Cut { share: f64, away_us: u64 },
+    Cut {
+        share: f64,
+        #[serde(rename = "away_us")]
+        offline_us: u64,
+    },
     /// End the phases now.
     Stop,
     /// End the phases now, and do not wait for responses.
@@ -171,7 +176,8 @@ pub struct SecondStats {
     pub cpu_us: u64,
     /// Ordered requests in flight, and violations so far.
     pub unanswered: u64,
-    pub offences: u64,
+    #[serde(rename = "offences")]
+    pub violations: u64,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -188,7 +194,8 @@ pub struct Outcome {
     pub uncompared: u64,
     /// Room numbers rather than a count, because several workers may audit the same room.
     pub rooms_audited: BTreeSet<u32>,
-    pub offences: Violations,
+    #[serde(rename = "offences")]
+    pub violations: Violations,
     /// Why the verification is incomplete.
     pub unfinished: Option<String>,
     /// Set at a checkpoint, for the time since the previous one.
@@ -200,7 +207,7 @@ pub struct Outcome {
 impl Outcome {
     pub fn merge(&mut self, other: Self) {
         self.counts.merge(other.counts);
-        self.offences.merge(other.offences);
+        self.violations.merge(other.violations);
         self.displaced = self.displaced.merge(other.displaced);
         self.disconnects = other.disconnects.merge(&self.disconnects);
         self.unknown += other.unknown;

@@ -10,7 +10,7 @@ use schema::{Cmid, Event, EventBody, RoomId, UserId};
 
 use super::text::Marker;
 use super::violations::Violations;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 
 /// A seq further ahead than this is a violation.
 const AHEAD_MAX: u64 = 5_000_000;
@@ -273,7 +273,7 @@ impl RoomLedger {
             violations.add(Offending::Reordered, self.room, Some(seq), description);
         } else {
             let description = format!("message {number} of user {sender} is duplicated at seq {seq}");
-            violations.add(Offending::Doubled, self.room, Some(seq), description);
+            violations.add(Offending::Duplicated, self.room, Some(seq), description);
         }
     }
 }

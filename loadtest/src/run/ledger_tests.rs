@@ -20,9 +20,9 @@ fn ledger_with(events: &[(u64, u32, u32)]) -> Ledger {
     ledger
 }
 
-fn only_violation(ledger: &Ledger) -> (Offending, &str) {
-    let [violation] = ledger.violations.kept.as_slice() else { panic!("{:?}", ledger.violations.kept) };
-    (violation.kind, &violation.what)
+fn only_violation(ledger: &Ledger) -> (ViolationKind, &str) {
+    let [violation] = ledger.violations.reported.as_slice() else { panic!("{:?}", ledger.violations.reported) };
+    (violation.kind, &violation.description)
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn ordered_messages_pass_in_any_arrival_order() {
 #[test]
 fn message_committed_twice_is_a_duplicate() {
     let ledger = ledger_with(&[(2, 4, 1), (3, 4, 2), (4, 4, 1)]);
-    assert_eq!(only_violation(&ledger), (Offending::Doubled, "message 1 of user 4 is duplicated at seq 4"));
+    assert_eq!(only_violation(&ledger), (Offending::Duplicated, "message 1 of user 4 is duplicated at seq 4"));
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn rejected_message_may_be_missing_but_must_not_appear() {
     missing.record(0, &event(3, 4, 3), None);
     assert!(missing.violations.is_empty());
     missing.record(0, &event(4, 4, 2), None);
-    assert!(missing.violations.kept.iter().any(|it| it.what == "message 2 of user 4 was refused but appears at seq 4"));
+    assert!(missing.violations.reported.iter().any(|it| it.description == "message 2 of user 4 was refused but appears at seq 4"));
 }
 
 #[test]

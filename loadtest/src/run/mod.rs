@@ -85,7 +85,7 @@ pub struct Options {
     /// The nodes' config overrides, if the harness started them.
     pub config: Vec<String>,
     /// The number and kind of workers.
-    pub hiring: WorkerOptions,
+    pub workers: WorkerOptions,
     /// The directory for recorded histories; `None` disables recording.
     pub history: Option<PathBuf>,
     /// How long to wait for outstanding deliveries after the last phase.
@@ -96,7 +96,7 @@ pub struct Options {
     /// Whether to stop after the first phase that misses a threshold.
     pub until_missed: bool,
     /// Whether to connect only after all rooms and sessions on the nodes are passive.
-    pub until_asleep: bool,
+    pub until_passive: bool,
     /// Stops the run early.
     pub stop: StopSignal,
 }
@@ -110,13 +110,13 @@ impl Options {
             nodes: MonitoredNode::find_local(address).into_iter().collect(),
             group: None,
             config: Vec::new(),
-            hiring: WorkerOptions { workers: 1, kind: WorkerKind::Process, guests: None },
+            workers: WorkerOptions { workers: 1, kind: WorkerKind::Process, remote: None },
             history: None,
             converge: Duration::from_secs(30),
             connecting_max: 64,
             reconnecting_max: u32::MAX >> 8,
             until_missed: false,
-            until_asleep: false,
+            until_passive: false,
             stop: StopSignal::default(),
         }
     }
@@ -127,15 +127,15 @@ impl Options {
 pub enum RunEvent {
     /// The preparation step `what` has completed `done` of `all` items.
     Preparing {
-        what: &'static str,
+        step: &'static str,
         done: u32,
-        all: u32,
+        total: u32,
     },
     /// An instruction that the operator must follow.
-    Wanted(String),
+    Instruction(String),
     /// The first phase has started. `lasts_s` is the total duration of all phases.
-    Begun {
-        lasts_s: f64,
+    Started {
+        duration_s: f64,
     },
     Second(Box<(Moment, Tally)>),
     Fault(report::Fault),
@@ -176,7 +176,7 @@ pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: b
     for fault in &scenario.fault {
         let (available, flag) = match &options.group {
             Some(cluster) if cluster.has_net() => (FaultRequirement::Net, ""),
-            Some(_) => (FaultRequirement::Group, "--net"),
+            Some(_) => (FaultRequirement::Cluster, "--net"),
             None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--cluster"),
             None => (FaultRequirement::Nothing, ""),
         };
@@ -190,25 +190,25 @@ pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: b
         ensure!(required <= available, "the fault `{name}` requires a {}: use {flag}", required.text());
     }
     ensure!(!scenario.tls || options.trust.is_some(), "the scenario requires TLS; use an https:// node URL");
-    if options.hiring.guests.is_some() && options.history.is_some() {
+    if options.workers.remote.is_some() && options.history.is_some() {
         bail!("--history does not support remote workers; omit it or use only --workers");
     }
     ensure!(has_key || !scenario.has_action(ActionKind::needs_api_key), "the actions `server_post` and `view` require --api-key-file");
     ensure!(options.history.is_none() || !scenario.has_action(ActionKind::uses_rest), "--history does not support actions that use REST");
     let mut scenario = scenario.clone();
-    scenario.people.nodes = Some(options.addresses.len() as u32).filter(|nodes| *nodes > 1 && !is_cluster);
-    Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
+    scenario.population.nodes = Some(options.addresses.len() as u32).filter(|nodes| *nodes > 1 && !is_cluster);
+    Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].message))
 }
 
 /// Returns the requested number of local workers, raised so that each one's connections fit its open-file limit.
 fn worker_count(scenario: &Scenario, viewers: u32, worker_options: WorkerOptions) -> u32 {
     let files = u32::try_from(crate::process::raise_open_files()).unwrap_or(u32::MAX);
-    let min = (scenario.people.users + viewers).div_ceil(files.saturating_sub(FILES_RESERVED).max(1));
+    let min = (scenario.population.users + viewers).div_ceil(files.saturating_sub(FILES_RESERVED).max(1));
     let remote_count = worker_options.total() - worker_options.workers;
     worker_options
         .workers
         .max(min.saturating_sub(remote_count))
-        .clamp(u32::from(remote_count == 0), scenario.people.accounts().max(viewers).saturating_sub(remote_count).max(1))
+        .clamp(u32::from(remote_count == 0), scenario.population.accounts().max(viewers).saturating_sub(remote_count).max(1))
 }
 
 async fn wait_until_connected(fleet: &mut Fleet, users: u32, on_event: RunEventSink<'_>) -> Result<()> {
@@ -253,7 +253,7 @@ async fn run_phases(
     let stages::Setup { options, clock, on_event, .. } = *setup;
     let at_us = clock.now_us() + START_DELAY_US;
     fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await;
-    on_event(RunEvent::Begun { lasts_s: scenario.duration_us() as f64 / 1e6 });
+    on_event(RunEvent::Started { lasts_s: scenario.duration_us() as f64 / 1e6 });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
     let mut collector = Collector::new(scenario, fleet.workers());
     let mut outcomes = vec![Outcome::default(); fleet.workers() as usize];
@@ -262,7 +262,7 @@ async fn run_phases(
     let mut fatal_error = None;
     let has_no_node_faults = scenario.fault.iter().all(|fault| fault.kind.requirement() == FaultRequirement::Nothing);
     // The operator of a cluster may stop its nodes on purpose.
-    let must_run = |node: &&MonitoredNode| has_no_node_faults && (node.is_managed() || !setup.prepared.target_config.together);
+    let must_run = |node: &&MonitoredNode| has_no_node_faults && (node.is_managed() || !setup.prepared.target_config.is_cluster);
     monitor.start(clock.now_us());
     while quiet_workers < fleet.workers() {
         tokio::select! {
@@ -296,7 +296,7 @@ async fn run_phases(
                 fleet.broadcast(&CoordinatorMessage::Stop).await;
             }
             step = faults.next(), if stopped_s.is_none() && fatal_error.is_none() => match step? {
-                faults::Step::Cut { share, away_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us }).await,
+                faults::Step::Cut { share, offline_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us: offline_us }).await,
                 faults::Step::Report(fault) => on_event(RunEvent::Fault(fault)),
             },
         }

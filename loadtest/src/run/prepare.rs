@@ -40,10 +40,10 @@ pub struct Prepared {
 }
 
 /// Each run uses different source addresses, because the sign-up limit per address lasts for hours.
-pub(super) fn target_config(options: &Options, together: bool) -> TargetConfig {
+pub(super) fn target_config(options: &Options, is_cluster: bool) -> TargetConfig {
     let is_local = options.addresses.iter().all(|address| address.ip().is_loopback());
     let sources = is_local.then(|| rand::random_range(0..10_000_000));
-    TargetConfig { nodes: options.addresses.clone(), together, sources, trust: options.trust.clone() }
+    TargetConfig { nodes: options.addresses.clone(), is_cluster, sources, trust: options.trust.clone() }
 }
 
 /// Creates the accounts and rooms that the plan assigns to each independent node. A cluster is set up through its first node.
@@ -110,7 +110,7 @@ impl Prepared {
     /// Accounts and rooms that already exist on one local node, in the order of the plan. Their posts contain varied words.
     pub fn existing(accounts: Vec<TestUser>, rooms: Vec<(RoomId, u64)>, options: &Options) -> Self {
         let target_config =
-            TargetConfig { nodes: options.addresses.clone(), together: false, sources: Some(0), trust: options.trust.clone() };
+            TargetConfig { nodes: options.addresses.clone(), is_cluster: false, sources: Some(0), trust: options.trust.clone() };
         Self {
             accounts,
             prefix: String::new(),
@@ -125,7 +125,7 @@ impl Prepared {
 
     /// Renews the tokens if preparing a cluster took long. Otherwise many first connections would be rejected.
     pub async fn renew_old_tokens(&mut self, options: &Options, on_event: RunEventSink<'_>) -> Result<()> {
-        let node = options.nodes.first().filter(|node| self.target_config.together && node.is_managed());
+        let node = options.nodes.first().filter(|node| self.target_config.is_cluster && node.is_managed());
         if let Some(node) = node.filter(|_| self.created_at.elapsed() > TOKEN_AGE_MAX) {
             let total = self.accounts.len() as u32;
             self.accounts = node
@@ -152,7 +152,7 @@ impl Prepared {
             audience: self.audience.clone(),
             worker,
             workers,
-            places: self.target_config.clone(),
+            targets: self.target_config.clone(),
             accounts: accounts.map(|(number, account)| (number, account.clone())).collect(),
             rooms: self.rooms.clone(),
             history: options.history.clone(),

@@ -21,7 +21,7 @@ use super::text::Marker;
 use super::user::{Shared, Timing, User};
 use crate::client::{Api, Error, JSON, Retries, Socket, Target};
 use crate::measure::ActionKind;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 
 const IN_FLIGHT_MAX: u64 = 10_000;
 const UPLOAD_BYTES: usize = 64 << 10;
@@ -218,7 +218,7 @@ impl Action<'_> {
         let lag_us = self.timing.actual_us - self.timing.intended_us;
         let marker = Marker { room: self.room, sender, number: 1, intended_us: self.shared.clock.now_us() - lag_us, lag_us };
         body["text"] = marker.prose(self.bytes as usize).into();
-        self.shared.accounting.borrow_mut().counts.asked += 1;
+        self.shared.accounting.borrow_mut().counts.submitted += 1;
         let seq = self.call(Method::POST, path, Some(body)).await?["seq"].as_u64().context("the response has no `seq`")?;
         let mut accounting = self.shared.accounting.borrow_mut();
         accounting.counts.acked += 1;
@@ -272,7 +272,7 @@ impl Action<'_> {
 
     async fn wait_to_retry(&self, error: Error, retries: &mut Retries) -> Result<()> {
         retries.wait(error).await?;
-        self.shared.accounting.borrow_mut().tally.of_mut(self.kind).put_off += 1;
+        self.shared.accounting.borrow_mut().tally.of_mut(self.kind).deferred += 1;
         self.target.update(|target| self.shared.targets.next(target));
         Ok(())
     }

@@ -74,7 +74,7 @@ pub async fn check(admins: &[SocketAddr], users: u32) -> Result<Vec<String>> {
     Ok(warnings)
 }
 
-/// Adds a sample to each node every second, until it is cancelled. It must be called at `RunEvent::Begun`.
+/// Adds a sample to each node every second, until it is cancelled. It must be called at `RunEvent::Started`.
 pub async fn sample(nodes: &mut [NodeMetrics]) -> Infallible {
     tokio::time::sleep(Duration::from_micros(super::START_DELAY_US)).await;
     join_all(nodes.iter_mut().map(sample_node)).await;

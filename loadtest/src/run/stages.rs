@@ -19,7 +19,7 @@ use super::{LoadResults, Options, RunEvent, RunEventSink, converge, run_phases, 
 use crate::check::{self, Tolerances};
 use crate::history::Run;
 use crate::measure::Tally;
-use crate::report::{Figure, RunReport};
+use crate::report::{HeadlineMetric, RunReport};
 use crate::scenario::Scenario;
 use crate::slow_time::Measurement;
 
@@ -54,7 +54,7 @@ pub struct Loaded<'a> {
     scenario: Scenario,
     results: LoadResults,
     /// The figures of slow time during these phases.
-    conditions: Vec<Figure>,
+    conditions: Vec<HeadlineMetric>,
 }
 
 impl<'a> Connected<'a> {
@@ -67,13 +67,14 @@ impl<'a> Connected<'a> {
     ) -> Result<Self> {
         let clock = RunClock::since(started_us);
         let viewers = prepared.viewers();
-        let worker_options = WorkerOptions { workers: worker_count(scenario, viewers, options.hiring), ..options.hiring };
+        let worker_options = WorkerOptions { workers: worker_count(scenario, viewers, options.workers), ..options.workers };
         let job = |worker| prepared.job(scenario, options, worker, worker_options.total(), started_us);
-        if options.until_asleep {
+        if options.until_passive {
             options.stop.cancel_on_request(nodes::wait_until_all_idle(&options.nodes, on_event)).await?;
         }
         let monitor = ResourceMonitor::new(&options.nodes);
-        let fleet = Fleet::start(worker_options, options.mode == "audience", job, |instruction| on_event(RunEvent::Wanted(instruction)));
+        let fleet =
+            Fleet::start(worker_options, options.mode == "audience", job, |instruction| on_event(RunEvent::Instruction(instruction)));
         let mut fleet = options.stop.cancel_on_request(fleet).await?;
         prepared.release_accounts();
         let first = prepared.additions.users_online(scenario).at(0) + prepared.additions.viewers_online(scenario, viewers).at(0);
@@ -104,7 +105,7 @@ impl<'a> Connected<'a> {
         let lock_times = LockTimes::start(&setup.options.nodes).await;
         let results = run_phases(&scenario, phases, &setup, &mut fleet, monitor).await?;
         lock_times.print().await;
-        Ok(Loaded { setup, fleet, scenario, results, conditions: measurement.figures() })
+        Ok(Loaded { setup, fleet, scenario, results, conditions: measurement.metrics() })
     }
 }
 
@@ -143,7 +144,7 @@ impl<'a> Loaded<'a> {
         let disconnects = outcomes.iter().map(|outcome| &outcome.disconnects).fold(Disconnects::default(), Disconnects::merge);
         let monitor = results.monitor.clone();
         let total = results.collector.total();
-        let report = RunReport { figures: conditions, ..build_report(&scenario, &setup, results, sampled) };
+        let report = RunReport { metrics: conditions, ..build_report(&scenario, &setup, results, sampled) };
         Ok((report, total, Connected { setup, fleet, monitor, displaced, disconnects }))
     }
 
@@ -160,7 +161,7 @@ impl<'a> Loaded<'a> {
             drop(fleet);
             // Partial results are still reported, which matters most when a node crashed.
             results.collector.finish(&results.outcomes);
-            let mut report = RunReport { figures: conditions, ..build_report(scenario, &setup, results, prepared.rooms.len()) };
+            let mut report = RunReport { metrics: conditions, ..build_report(scenario, &setup, results, prepared.rooms.len()) };
             if let Err(error) = converged {
                 report.integrity.unfinished = Some(format!("{error:#}"));
             }
@@ -169,7 +170,7 @@ impl<'a> Loaded<'a> {
             if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
                 on_event(RunEvent::Auditing);
                 write_faults(folder, scenario, &report).context("cannot write the complete history")?;
-                let tolerances = if prepared.target_config.together { Tolerances::for_cluster() } else { Tolerances::default() };
+                let tolerances = if prepared.target_config.is_cluster { Tolerances::for_cluster() } else { Tolerances::default() };
                 let verdict = check::check(&Run::read(folder)?, tolerances);
                 report.integrity.history = Some(folder.display().to_string());
                 report.integrity.checker = Some(verdict.to_string());

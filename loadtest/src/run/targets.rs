@@ -15,7 +15,8 @@ pub struct TargetConfig {
     /// Must not be empty.
     pub nodes: Vec<SocketAddr>,
     /// Whether the nodes form one cluster.
-    pub together: bool,
+    #[serde(rename = "together")]
+    pub is_cluster: bool,
     /// The index of the first loopback source address; `None` lets the system choose the address.
     pub sources: Option<u32>,
     /// TLS trust settings; `None` disables TLS.
@@ -40,17 +41,17 @@ impl TargetConfig {
 impl Targets {
     /// Returns the target of a user's first connection.
     pub fn for_user(&self, population: &Population, user: u32) -> Target {
-        let TargetConfig { nodes, sources, together, .. } = &self.config;
+        let TargetConfig { nodes, sources, is_cluster, .. } = &self.config;
         // In a cluster, the population's nodes are its copies, and the users of each copy must spread over all nodes.
         let own_node = population.node(population.account(user));
-        let node = (own_node + if *together { user / population.nodes() } else { 0 }) as usize % nodes.len();
+        let node = (own_node + if *is_cluster { user / population.nodes() } else { 0 }) as usize % nodes.len();
         Target { node: nodes[node], source: sources.map(|first| source(first, user)), tls: self.tls }
     }
 
     /// Returns the target to try after `target` failed: a random other node of a cluster, or otherwise the same node.
     pub fn next(&self, target: Target) -> Target {
-        let TargetConfig { nodes, together, .. } = &self.config;
-        let current = nodes.iter().position(|node| *node == target.node).filter(|_| *together && nodes.len() > 1);
+        let TargetConfig { nodes, is_cluster, .. } = &self.config;
+        let current = nodes.iter().position(|node| *node == target.node).filter(|_| *is_cluster && nodes.len() > 1);
         current.map_or(target, |current| Target { node: nodes[(current + rand::random_range(1..nodes.len())) % nodes.len()], ..target })
     }
 
@@ -58,7 +59,7 @@ impl Targets {
     pub fn named(&self, target: Target, origin: &str) -> Option<Target> {
         let scheme = if self.tls.is_some() { "https://" } else { "http://" };
         let node: SocketAddr = origin.strip_prefix(scheme)?.parse().ok()?;
-        (self.config.together && node != target.node && self.config.nodes.contains(&node)).then_some(Target { node, ..target })
+        (self.config.is_cluster && node != target.node && self.config.nodes.contains(&node)).then_some(Target { node, ..target })
     }
 
     pub fn node(&self, address: SocketAddr) -> Target {
@@ -76,7 +77,7 @@ mod tests {
     fn only_a_known_node_can_be_named() {
         let nodes = vec![SocketAddr::from(([127, 0, 0, 1], 1)), SocketAddr::from(([127, 0, 0, 1], 2))];
         let first = Target::new(nodes[0]);
-        let targets = TargetConfig { nodes, together: true, sources: None, trust: None }.build().unwrap();
+        let targets = TargetConfig { nodes, is_cluster: true, sources: None, trust: None }.build().unwrap();
         let port = |origin: &str| targets.named(first, origin).map(|target| target.node.port());
         assert_eq!(port("http://127.0.0.1:2"), Some(2));
         assert_eq!(["http://127.0.0.1:1", "http://127.0.0.1:3", "https://127.0.0.1:2", ""].map(port), [None; 4]);
@@ -84,10 +85,10 @@ mod tests {
 
     #[test]
     fn clients_of_a_failed_node_spread_over_all_the_others() {
-        let ports_after_first = |count: u16, together: bool| {
+        let ports_after_first = |count: u16, is_cluster: bool| {
             let nodes: Vec<_> = (1..=count).map(|port| SocketAddr::from(([127, 0, 0, 1], port))).collect();
             let first = Target::new(nodes[0]);
-            let targets = TargetConfig { nodes, together, sources: None, trust: None }.build().unwrap();
+            let targets = TargetConfig { nodes, is_cluster, sources: None, trust: None }.build().unwrap();
             (0..200).map(|_| targets.next(first).node.port()).collect::<BTreeSet<_>>()
         };
         assert_eq!(ports_after_first(4, true), BTreeSet::from([2, 3, 4]));

@@ -25,7 +25,7 @@ use super::viewers::Viewers;
 use crate::history::Recorder;
 use crate::measure::{ActionKind, ActionStats, Tally, own};
 use crate::plan::{Activity, Headcount, Plan, PlannedAction};
-use crate::report::Offending;
+use crate::report::ViolationKind;
 use crate::scenario::{Codec, Scenario};
 
 /// The number of events, across all rooms, whose contents are kept for comparison.
@@ -84,7 +84,7 @@ impl Worker {
             Some(folder) => Recorder::worker(folder, job.worker).context("cannot write the history")?,
             None => Recorder::disabled(),
         };
-        let targets = job.places.build()?;
+        let targets = job.targets.build()?;
         let shared = Rc::new(Shared {
             targets: targets.clone(),
             accounting: RefCell::new(Accounting { prose: job.settings.prose, ..Accounting::new(&job.rooms, ENTRIES_MAX) }),
@@ -219,7 +219,7 @@ impl Worker {
 
     /// Runs the phases and then waits for outstanding responses, reporting statistics every second.
     async fn run_phases(&mut self, at_us: u64, phases: Range<usize>, commands: &mut mpsc::Receiver<CoordinatorMessage>) -> Result<()> {
-        let start_of = |phase: usize| self.job.scenario.phase[..phase].iter().map(|phase| phase.lasts.us()).sum::<u64>();
+        let start_of = |phase: usize| self.job.scenario.phase[..phase].iter().map(|phase| phase.duration.us()).sum::<u64>();
         let from_us = start_of(phases.start);
         let to_us = start_of(phases.end);
         self.phase_ends_us = phases.map(|phase| at_us + start_of(phase + 1) - from_us).collect();
@@ -249,7 +249,7 @@ impl Worker {
                     None => is_plan_done = true,
                 },
                 command = commands.recv() => match command.context("the coordinator disconnected")? {
-                    CoordinatorMessage::Cut { share, away_us } => self.cut(share, Duration::from_micros(away_us)),
+                    CoordinatorMessage::Cut { share, offline_us } => self.cut(share, Duration::from_micros(offline_us)),
                     command @ (CoordinatorMessage::Stop | CoordinatorMessage::Abandon) => {
                         if matches!(command, CoordinatorMessage::Abandon) {
                             response_timeout = Duration::ZERO;
@@ -290,9 +290,9 @@ impl Worker {
         let intended_us = self.start_us + action.at_us;
         let user = self.numbers.binary_search(&action.user).ok().map(|index| &self.users[index]);
         let Some(user) = user.filter(|user| user.is_active_at(intended_us)) else { return };
-        match action.what {
-            Activity::Away { us } => user.cut(Duration::from_micros(us)),
-            Activity::Act { deed: kind, room, bytes } => {
+        match action.activity {
+            Activity::Offline { us } => user.cut(Duration::from_micros(us)),
+            Activity::Act { action: kind, room, bytes } => {
                 // Two clock readings may differ by a microsecond, so the actual time is clamped to the scheduled time.
                 let timing = Timing { intended_us, actual_us: self.shared.clock.now_us().max(intended_us) };
                 self.shared.accounting.borrow_mut().tally.lag.record(timing.actual_us - intended_us);
@@ -334,9 +334,9 @@ impl Worker {
         let cpu_us = self.take_cpu_us();
         self.seconds += 1;
         let unanswered = self.unanswered();
-        let offences = self.shared.accounting.borrow().ledger.violations.total();
-        let offences = offences + u64::from(self.viewers.status.lock().violation.is_some());
-        self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
+        let violations = self.shared.accounting.borrow().ledger.violations.total();
+        let violations = violations + u64::from(self.viewers.status.lock().violation.is_some());
+        self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, violations }))).await
     }
 
     /// Waits until every device has reached `heads`, and returns how many have not. Users who have left return for this, a few at a
@@ -460,9 +460,9 @@ impl Worker {
         }
         let Accounting { counts, ledger, .. } = &*self.shared.accounting.borrow();
         let receivers = self.joined as u64;
-        let offences = ledger.violations.clone();
+        let violations = ledger.violations.clone();
         let uncompared = ledger.uncompared;
         let unanswered = self.unanswered_latencies();
-        Outcome { counts: *counts, unknown, unanswered, due, delivered, receivers, uncompared, offences, ..Outcome::default() }
+        Outcome { counts: *counts, unknown, unanswered, due, delivered, receivers, uncompared, violations, ..Outcome::default() }
     }
 }

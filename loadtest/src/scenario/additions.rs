@@ -53,7 +53,7 @@ impl Additions {
     }
 
     pub(crate) fn users_online(&self, scenario: &Scenario) -> Headcount {
-        Headcount::new(&scenario.phase, scenario.people.users, self.phase.iter().map(|phase| (phase.users, phase.users_to)))
+        Headcount::new(&scenario.phase, scenario.population.users, self.phase.iter().map(|phase| (phase.users, phase.users_to)))
     }
 
     /// `all` is the number of viewers of all rooms together.
@@ -135,13 +135,13 @@ impl FullScenario {
                     errors.push((format!("phase.{index}.{key}"), format!("{count} is more than the {max} {source}")));
                 }
             };
-            check("users", phase.users, self.people.users.into(), "users of the population");
-            check("users_to", phase.users_to, self.people.users.into(), "users of the population");
+            check("users", phase.users, self.population.users.into(), "users of the population");
+            check("users_to", phase.users_to, self.population.users.into(), "users of the population");
             check("viewers", phase.viewers, viewers, "viewers of all rooms");
             check("viewers_to", phase.viewers_to, viewers, "viewers of all rooms");
         }
         let users = self.additions.users_online(self);
-        if self.people.users > 0 && !self.phase.is_empty() && users.is_constant() && users.at(0) == 0 {
+        if self.population.users > 0 && !self.phase.is_empty() && users.is_constant() && users.at(0) == 0 {
             errors.push(("phase.0.users".to_owned(), "no phase has a user; set `users` or `users_to` in one".to_owned()));
         }
         errors
@@ -149,7 +149,7 @@ impl FullScenario {
 
     /// Validates the scenario again after a change.
     pub fn validated(self) -> anyhow::Result<Self> {
-        Self::read(&self.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
+        Self::read(&self.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].message))
     }
 
     pub fn to_toml(&self) -> String {
@@ -183,8 +183,8 @@ impl FullScenario {
 fn parse_error(error: &toml::de::Error, text: &str) -> ScenarioError {
     let mut located = ScenarioError::from_toml(error, text);
     for (array, key) in KEYS {
-        if located.what.starts_with("unknown field") && error.span().is_some_and(|span| has_key_at(text, array, span.start)) {
-            located.what = format!("{}, `{key}`", located.what);
+        if located.message.starts_with("unknown field") && error.span().is_some_and(|span| has_key_at(text, array, span.start)) {
+            located.message = format!("{}, `{key}`", located.message);
         }
     }
     located
@@ -223,7 +223,7 @@ mod tests {
     fn hint_for_an_unknown_key_lists_the_added_keys_of_its_table() {
         let hint = |table: &str| {
             let text = built_in_text("live-event").unwrap().replacen(table, &format!("{table}veiwers = 1\n"), 1);
-            FullScenario::read(&text).unwrap_err().remove(0).what
+            FullScenario::read(&text).unwrap_err().remove(0).message
         };
         let rooms = hint("[[rooms]]\n");
         assert!(rooms.ends_with("`zipf`, `viewers`"), "{rooms}");

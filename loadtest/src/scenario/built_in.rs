@@ -34,7 +34,7 @@ mod tests {
     fn built_in_scenarios_are_valid() {
         for (name, text) in BUILT_IN {
             let scenario = FullScenario::read(text).unwrap_or_else(|errors| panic!("{name}: {}", errors[0]));
-            assert!(!scenario.about.is_empty(), "{name} has no description");
+            assert!(!scenario.description.is_empty(), "{name} has no description");
         }
     }
 

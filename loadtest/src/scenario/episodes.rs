@@ -50,9 +50,9 @@ pub(crate) fn vary_faults(faults: Vec<Fault>, written_us: u64, duration_us: u64,
         }
         for mut fault in faults {
             let delay_us = (random.unit() * DELAY_US_MAX) as u64;
-            let away_us = (fault.away.us() as f64 * (0.75 + random.unit() / 2.0)) as u64;
+            let away_us = (fault.duration.us() as f64 * (0.75 + random.unit() / 2.0)) as u64;
             fault.at = whole_ms(next_us + (fault.at.us() - start_us) + delay_us);
-            fault.away = whole_ms(away_us);
+            fault.duration = whole_ms(away_us);
             varied.push(fault);
         }
         next_us += end_us - start_us;

@@ -29,13 +29,13 @@ pub enum FaultKind {
     Split,
     /// Packets from other nodes to the node are dropped.
     #[serde(rename = "drop_inbound")]
-    Deaf,
+    DropIncoming,
     /// Packets from the node to other nodes are dropped.
     #[serde(rename = "drop_outbound")]
-    Mute,
+    DropOutgoing,
     /// The node reaches neither the others nor the store process.
     #[serde(rename = "isolate")]
-    Alone,
+    Isolated,
     /// The node and the next one do not reach each other.
     #[serde(rename = "partition_pair")]
     Between,
@@ -62,7 +62,7 @@ pub enum FaultRequirement {
     /// A node started by the harness.
     Node,
     /// A cluster started by the harness.
-    Group,
+    Cluster,
     /// A cluster in network namespaces.
     Net,
 }
@@ -72,7 +72,7 @@ impl FaultRequirement {
         match self {
             Self::Nothing => "nodes",
             Self::Node => "node started by the harness",
-            Self::Group => "cluster started by the harness",
+            Self::Cluster => "cluster started by the harness",
             Self::Net => "cluster in network namespaces",
         }
     }
@@ -91,9 +91,9 @@ impl FaultKind {
             Self::Drain => "drain",
             Self::Replace => "replace",
             Self::Split => "split",
-            Self::Deaf => "deaf",
-            Self::Mute => "mute",
-            Self::Alone => "alone",
+            Self::DropIncoming => "deaf",
+            Self::DropOutgoing => "mute",
+            Self::Isolated => "alone",
             Self::Between => "between",
             Self::Ring => "ring",
             Self::Loss => "loss",
@@ -109,11 +109,16 @@ impl FaultKind {
             Self::Cut => FaultRequirement::Nothing,
             Self::Kill | Self::Pause | Self::Restart => FaultRequirement::Node,
             Self::KillTwo | Self::Roll | Self::Drain | Self::Replace | Self::StoreKill | Self::StorePause | Self::Clock => {
-                FaultRequirement::Group
+                FaultRequirement::Cluster
             }
-            Self::Split | Self::Deaf | Self::Mute | Self::Alone | Self::Between | Self::Ring | Self::Loss | Self::StoreCut => {
-                FaultRequirement::Net
-            }
+            Self::Split
+            | Self::DropIncoming
+            | Self::DropOutgoing
+            | Self::Isolated
+            | Self::Between
+            | Self::Ring
+            | Self::Loss
+            | Self::StoreCut => FaultRequirement::Net,
         }
     }
 }
@@ -121,7 +126,7 @@ impl FaultKind {
 /// The cluster node that a fault targets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum Which {
+pub enum FaultTarget {
     /// Each node in turn.
     #[default]
     #[serde(rename = "round_robin")]

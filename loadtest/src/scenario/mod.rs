@@ -19,7 +19,7 @@ pub(crate) use additions::{Additions, FullScenario};
 pub use built_in::{BUILT_IN, built_in};
 pub(crate) use built_in::{built_in_names, built_in_text};
 pub(crate) use episodes::vary_faults;
-pub use fault::{FaultKind, FaultRequirement, Which};
+pub use fault::{FaultKind, FaultRequirement, FaultTarget};
 pub use span::Span;
 pub use validate::ScenarioError;
 pub(crate) use validate::USERS_MAX;
@@ -33,7 +33,7 @@ pub struct Scenario {
     pub name: String,
     /// One-sentence description.
     #[serde(default, rename = "description")]
-    pub about: String,
+    pub description: String,
     /// The same seed gives the same plan, to the microsecond.
     #[serde(default = "default_seed")]
     pub seed: u64,
@@ -43,7 +43,7 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
     #[serde(rename = "population")]
-    pub people: People,
+    pub population: PopulationSpec,
     pub rooms: Vec<Rooms>,
     pub persona: BTreeMap<String, Persona>,
     pub phase: Vec<Phase>,
@@ -70,7 +70,7 @@ pub enum Codec {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct People {
+pub struct PopulationSpec {
     /// Virtual users, each with a connection of its own.
     pub users: u32,
     /// Number of accounts; virtual users share them if there are fewer. Each costs the node one password hash.
@@ -81,7 +81,7 @@ pub struct People {
     pub nodes: Option<u32>,
 }
 
-impl People {
+impl PopulationSpec {
     pub fn accounts(&self) -> u32 {
         self.accounts.unwrap_or(self.users).min(self.users)
     }
@@ -195,7 +195,7 @@ pub struct Flaps {
     pub every: Span,
     /// How long the client stays offline.
     #[serde(rename = "duration")]
-    pub away: Span,
+    pub offline: Span,
 }
 
 /// A phase of the run.
@@ -204,7 +204,7 @@ pub struct Flaps {
 pub struct Phase {
     pub name: String,
     #[serde(rename = "duration")]
-    pub lasts: Span,
+    pub duration: Span,
     /// Multiplier for the personas' rates.
     #[serde(default = "default_factor")]
     pub load: f64,
@@ -218,7 +218,7 @@ pub struct Phase {
 
 /// The duration of the phases that precede the first measured one.
 pub(crate) fn warm_up_us(phases: &[Phase]) -> u64 {
-    phases.iter().take_while(|phase| !phase.measured).map(|phase| phase.lasts.us()).sum()
+    phases.iter().take_while(|phase| !phase.measured).map(|phase| phase.duration.us()).sum()
 }
 
 fn default_measured() -> bool {
@@ -243,10 +243,10 @@ pub struct Fault {
     pub share: f64,
     /// Duration of the fault.
     #[serde(default, rename = "duration")]
-    pub away: Span,
+    pub duration: Span,
     /// The cluster node to target.
     #[serde(default)]
-    pub node: Which,
+    pub node: FaultTarget,
 }
 
 fn default_times() -> u32 {
@@ -287,9 +287,10 @@ impl Scenario {
 
     /// The scenario for `count` copies of the users and rooms. They share no room, so they are planned like independent nodes.
     pub(crate) fn copies(&self, count: u32) -> Self {
-        let people = People { users: self.people.users * count, accounts: Some(self.people.accounts() * count), nodes: Some(count) };
+        let population =
+            PopulationSpec { users: self.population.users * count, accounts: Some(self.population.accounts() * count), nodes: Some(count) };
         let rooms = self.rooms.iter().map(|rooms| Rooms { count: rooms.count * count, ..*rooms }).collect();
-        Self { people, rooms, ..self.clone() }
+        Self { population, rooms, ..self.clone() }
     }
 
     pub fn to_toml(&self) -> String {
@@ -298,6 +299,6 @@ impl Scenario {
 
     /// The total duration of all phases.
     pub fn duration_us(&self) -> u64 {
-        self.phase.iter().map(|phase| phase.lasts.us()).sum()
+        self.phase.iter().map(|phase| phase.duration.us()).sum()
     }
 }

@@ -13,14 +13,14 @@ pub struct ScenarioError {
     pub line: usize,
     pub key: String,
     /// The error message.
-    pub what: String,
+    pub message: String,
 }
 
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.key.as_str() {
-            "" => write!(f, "line {}: {}", self.line, self.what),
-            key => write!(f, "line {}, `{key}`: {}", self.line, self.what),
+            "" => write!(f, "line {}: {}", self.line, self.message),
+            key => write!(f, "line {}, `{key}`: {}", self.line, self.message),
         }
     }
 }
@@ -28,7 +28,7 @@ impl fmt::Display for ScenarioError {
 impl ScenarioError {
     pub(super) fn from_toml(error: &toml::de::Error, text: &str) -> Self {
         let line = error.span().map_or(1, |span| text[..span.start.min(text.len())].matches('\n').count() + 1);
-        Self { line, key: String::new(), what: error.message().trim().replace('\n', " ") }
+        Self { line, key: String::new(), message: error.message().trim().replace('\n', " ") }
     }
 }
 
@@ -42,7 +42,7 @@ const TEXT_BYTES_MAX: u32 = 16 * 1024;
 pub(super) type KeyErrors = Vec<(String, String)>;
 
 pub(super) fn locate_errors(errors: KeyErrors, text: &str) -> Vec<ScenarioError> {
-    errors.into_iter().map(|(key, what)| ScenarioError { line: locate(text, &key), key, what }).collect()
+    errors.into_iter().map(|(key, message)| ScenarioError { line: locate(text, &key), key, message }).collect()
 }
 
 impl Scenario {
@@ -53,15 +53,15 @@ impl Scenario {
                 errors.push((key.to_owned(), message));
             }
         };
-        let users = self.people.users;
+        let users = self.population.users;
         reject_if(users == 0, "population.users", "a run needs at least one user".into());
         reject_if(users > USERS_MAX, "population.users", format!("{users} is more than {USERS_MAX}"));
-        reject_if(self.people.accounts == Some(0), "population.accounts", "a run needs at least one account".into());
+        reject_if(self.population.accounts == Some(0), "population.accounts", "a run needs at least one account".into());
         reject_if(self.rooms.is_empty(), "rooms", "no rooms defined; add [[rooms]] with `count` and `members`".into());
         reject_if(self.persona.is_empty(), "persona", "no personas defined; add [persona.<name>] with `per_minute` and `actions`".into());
         reject_if(self.persona.values().map(|it| it.share).sum::<f64>() <= 0.0, "persona", "all shares are 0".into());
         reject_if(self.phase.is_empty(), "phase", "no phases defined; add [[phase]] with `name` and `duration`".into());
-        self.rooms.iter().enumerate().for_each(|(n, rooms)| rooms.validate(&format!("rooms.{n}"), &self.people, &mut errors));
+        self.rooms.iter().enumerate().for_each(|(n, rooms)| rooms.validate(&format!("rooms.{n}"), &self.population, &mut errors));
         self.persona.iter().for_each(|(name, persona)| persona.validate(&format!("persona.{name}"), &mut errors));
         self.phase.iter().enumerate().for_each(|(n, phase)| phase.validate(&format!("phase.{n}"), &mut errors));
         self.fault.iter().enumerate().for_each(|(n, fault)| fault.validate(&format!("fault.{n}"), self.duration_us(), &mut errors));
@@ -75,7 +75,7 @@ fn is_weight(weight: f64) -> bool {
 }
 
 impl Rooms {
-    fn validate(&self, path: &str, people: &super::People, errors: &mut KeyErrors) {
+    fn validate(&self, path: &str, people: &super::PopulationSpec, errors: &mut KeyErrors) {
         let accounts = people.accounts() / people.nodes();
         let nodes = people.nodes();
         if self.members == 0 || self.members > accounts {
@@ -124,7 +124,7 @@ impl Persona {
             ));
         }
         if let Some(flaps) = self.flaps
-            && (flaps.away >= flaps.every || flaps.away.us() == 0)
+            && (flaps.offline >= flaps.every || flaps.offline.us() == 0)
         {
             errors.push((format!("{path}.flaps.duration"), "the duration must be greater than 0 and shorter than `every`".into()));
         }
@@ -133,7 +133,7 @@ impl Persona {
 
 impl Phase {
     fn validate(&self, path: &str, errors: &mut KeyErrors) {
-        if self.lasts.us() == 0 {
+        if self.duration.us() == 0 {
             errors.push((format!("{path}.duration"), "the duration must be greater than 0".into()));
         }
         if !is_weight(self.load) || !self.load_to.is_none_or(is_weight) {

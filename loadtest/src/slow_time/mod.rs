@@ -19,8 +19,8 @@ use parking_lot::Mutex;
 use rustix::time::ClockId;
 
 use crate::process::{self, MachineTicks};
-use crate::report::Figure;
-use crate::report::slow_time::{MachineLoad, figures};
+use crate::report::HeadlineMetric;
+use crate::report::slow_time::{MachineLoad, metrics};
 use clock::{Clock, Settings};
 use preload::{CLOCK_ENV, Preload};
 
@@ -112,13 +112,13 @@ pub fn limit_set_up_speed(share: f64) {
 }
 
 /// The figures that describe all measurements so far. Empty in real time.
-pub fn all_figures() -> Vec<Figure> {
-    figures_since(MachineLoad::default())
+pub fn all_metrics() -> Vec<HeadlineMetric> {
+    metrics_since(MachineLoad::default())
 }
 
-fn figures_since(start: MachineLoad) -> Vec<Figure> {
+fn metrics_since(start: MachineLoad) -> Vec<HeadlineMetric> {
     let Some(state) = CONTROLLER.get().map(Mutex::lock) else { return Vec::new() };
-    figures(factor(), state.real_cores, state.load.since(start))
+    metrics(factor(), state.real_cores, state.load.since(start))
 }
 
 /// Keeps time at the full factor until it is dropped. Measurements may overlap.
@@ -136,8 +136,8 @@ impl Measurement {
     }
 
     /// The factor, the virtual cores and the real machine's load since the start. Empty in real time.
-    pub fn figures(&self) -> Vec<Figure> {
-        figures_since(self.load_at_start)
+    pub fn metrics(&self) -> Vec<HeadlineMetric> {
+        metrics_since(self.load_at_start)
     }
 }
 

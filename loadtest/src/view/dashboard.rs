@@ -49,9 +49,9 @@ impl Dashboard {
 
     pub fn on_event(&mut self, event: RunEvent) {
         match event {
-            RunEvent::Preparing { what, done, all } => self.stage = Stage::Preparing { step: what, done, total: all },
-            RunEvent::Wanted(instruction) => self.instruction = Some(instruction),
-            RunEvent::Begun { .. } => self.stage = Stage::Running,
+            RunEvent::Preparing { step, done, total } => self.stage = Stage::Preparing { step, done, total },
+            RunEvent::Instruction(instruction) => self.instruction = Some(instruction),
+            RunEvent::Started { .. } => self.stage = Stage::Running,
             RunEvent::Converging => self.stage = Stage::Converging,
             RunEvent::Auditing => self.stage = Stage::Auditing,
             RunEvent::Fault(fault) => {
@@ -65,15 +65,15 @@ impl Dashboard {
     }
 
     fn on_second(&mut self, moment: Moment, tally: &Tally) {
-        self.sent = PERSONA_ACTIONS.iter().map(|kind| tally.of(*kind).begun).sum();
-        let share = f64::from(self.planned_users(moment.at_s - 0.5)) / f64::from(self.scenario.people.users);
+        self.sent = PERSONA_ACTIONS.iter().map(|kind| tally.of(*kind).started).sum();
+        let share = f64::from(self.planned_users(moment.at_s - 0.5)) / f64::from(self.scenario.population.users);
         self.intended = intended_per_second(&self.scenario, moment.at_s - 0.5) * share;
         for kind in ActionKind::ALL {
             let stats = tally.of(*kind);
-            if stats.refused + stats.put_off > 0 {
+            if stats.refused + stats.deferred > 0 {
                 let (refused, deferred) = self.rejections.entry(kind.text()).or_default();
                 *refused += stats.refused;
-                *deferred += stats.put_off;
+                *deferred += stats.deferred;
             }
         }
         self.timeline.push_back(moment);
@@ -100,7 +100,7 @@ impl Dashboard {
         let at_s = self.latest().map_or(0.0, |moment| moment.at_s);
         let mut until_s = 0.0;
         let index = self.scenario.phase.iter().position(|phase| {
-            until_s += phase.lasts.seconds();
+            until_s += phase.duration.seconds();
             at_s < until_s
         });
         let count = self.scenario.phase.len();
@@ -136,11 +136,11 @@ mod tests {
     #[test]
     fn timeline_is_limited_to_the_displayed_seconds() {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
-        dashboard.on_event(RunEvent::Begun { lasts_s: 1.0 });
+        dashboard.on_event(RunEvent::Started { lasts_s: 1.0 });
         for n in 0..1_000 {
             let mut tally = Tally::default();
             tally.record_start(ActionKind::Post);
-            tally.of_mut(ActionKind::Post).put_off = 1;
+            tally.of_mut(ActionKind::Post).deferred = 1;
             dashboard.on_event(RunEvent::Second(Box::new((Moment { at_s: f64::from(n), ..Moment::default() }, tally))));
         }
         assert_eq!((dashboard.timeline.len(), dashboard.sent, dashboard.rejections["post"]), (HISTORY_SECONDS_MAX, 1, (0, 1_000)));
@@ -151,11 +151,12 @@ mod tests {
     fn intended_rate_matches_the_plan() {
         let scenario = built_in("quick").unwrap();
         let (last, steady) = (scenario.phase.last().unwrap(), &scenario.phase[1]);
-        let at_s = scenario.phase[0].lasts.seconds() + 1.0;
+        let at_s = scenario.phase[0].duration.seconds() + 1.0;
         let planned = crate::plan::Plan::of(&scenario, 0, 1);
-        let (from, to) = (scenario.phase[0].lasts.us(), scenario.phase[0].lasts.us() + steady.lasts.us());
-        let count = planned.filter(|it| it.at_us >= from && it.at_us < to && matches!(it.what, crate::plan::Activity::Act { .. })).count();
-        let (actual, expected) = (intended_per_second(&scenario, at_s), count as f64 / steady.lasts.seconds());
+        let (from, to) = (scenario.phase[0].duration.us(), scenario.phase[0].duration.us() + steady.duration.us());
+        let count =
+            planned.filter(|it| it.at_us >= from && it.at_us < to && matches!(it.activity, crate::plan::Activity::Act { .. })).count();
+        let (actual, expected) = (intended_per_second(&scenario, at_s), count as f64 / steady.duration.seconds());
         assert!((actual / expected - 1.0).abs() < 0.1, "{actual} differs from the planned rate {expected}");
         assert_eq!(intended_per_second(&scenario, scenario.duration_us() as f64 / 1e6 + last.load), 0.0);
     }

@@ -113,7 +113,7 @@ fn draw_nodes(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
 }
 
 fn draw_checker(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
-    let violations = dashboard.latest().map_or(0, |moment| moment.offences);
+    let violations = dashboard.latest().map_or(0, |moment| moment.violations);
     let status = match violations {
         0 => Line::styled("no violations so far", Style::new().fg(Color::Green)),
         violations => Line::styled(format!("VIOLATIONS: {violations}"), Style::new().fg(Color::Red).add_modifier(Modifier::BOLD)),
@@ -156,9 +156,9 @@ mod tests {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
         dashboard.on_event(RunEvent::Preparing { what: "signing up", done: 3, all: 200 });
         assert!(screen(&dashboard, 80, 30).contains("signing up: 3 of 200"));
-        dashboard.on_event(RunEvent::Wanted("start a worker there".to_owned()));
+        dashboard.on_event(RunEvent::Instruction("start a worker there".to_owned()));
         assert!(screen(&dashboard, 80, 30).contains("start a worker there"));
-        dashboard.on_event(RunEvent::Begun { lasts_s: 47.0 });
+        dashboard.on_event(RunEvent::Started { lasts_s: 47.0 });
         let mut tally = Tally::default();
         (0..50).for_each(|_| tally.record_start(ActionKind::Post));
         (1..=100).for_each(|n| tally.record_done(ActionKind::Deliver, n * 1_000, n));
@@ -168,7 +168,7 @@ mod tests {
             actions: tally.samples().collect(),
             connections: 200,
             unanswered: 9,
-            offences: 2,
+            violations: 2,
             nodes,
             ..Moment::default()
         };
@@ -196,7 +196,7 @@ mod tests {
     fn first_stop_request_explains_how_to_abort() {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
         assert!(screen(&dashboard, 80, 24).contains("nothing has been measured yet"));
-        dashboard.on_event(RunEvent::Begun { lasts_s: 47.0 });
+        dashboard.on_event(RunEvent::Started { lasts_s: 47.0 });
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
         terminal.draw(|frame| draw(frame, &dashboard, true)).unwrap();
         let output = terminal.backend().to_string().replace(['"', '\n'], " ");

@@ -24,7 +24,7 @@ pub struct Exposition {
 impl Exposition {
     pub fn on_event(&mut self, event: &RunEvent) {
         match event {
-            RunEvent::Begun { .. } => self.is_running = true,
+            RunEvent::Started { .. } => self.is_running = true,
             RunEvent::Second(second) => {
                 self.totals.merge(&second.1);
                 self.latest = second.0.clone();
@@ -32,7 +32,7 @@ impl Exposition {
             // A fault is counted when it starts, not again on recovery.
             RunEvent::Fault(fault) if fault.until_s.is_none() => *self.faults.entry(fault.name.clone()).or_default() += 1,
             RunEvent::Converging => self.is_running = false,
-            RunEvent::Fault(_) | RunEvent::Preparing { .. } | RunEvent::Wanted(_) | RunEvent::Auditing => {}
+            RunEvent::Fault(_) | RunEvent::Preparing { .. } | RunEvent::Instruction(_) | RunEvent::Auditing => {}
         }
     }
 
@@ -45,10 +45,10 @@ impl Exposition {
 
     fn write(&self, out: &mut String) -> fmt::Result {
         let counters: [(&str, &str, Count); 4] = [
-            ("begun", "Actions sent or deliveries received.", |stats| stats.begun),
+            ("begun", "Actions sent or deliveries received.", |stats| stats.started),
             ("done", "Actions completed or deliveries received.", |stats| stats.done),
             ("refused", "Actions rejected permanently.", |stats| stats.refused),
-            ("put_off", "Actions rejected temporarily and retried.", |stats| stats.put_off),
+            ("put_off", "Actions rejected temporarily and retried.", |stats| stats.deferred),
         ];
         for (name, help, value) in counters {
             family_header(out, &format!("hubbub_bench_actions_{name}_total"), "counter", help)?;
@@ -76,7 +76,7 @@ impl Exposition {
             ("run_seconds", "Progress of the run.", latest.at_s),
             ("connections", "Open connections.", latest.connections as f64),
             ("unanswered", "Ordered requests in flight.", latest.unanswered as f64),
-            ("broken_promises", "Integrity violations: lost, duplicated, reordered, unauthorised or other.", latest.offences as f64),
+            ("broken_promises", "Integrity violations: lost, duplicated, reordered, unauthorised or other.", latest.violations as f64),
             ("processor_ratio", "CPU use of the busiest worker, as a fraction of one core.", latest.generator_cpu_percent / 100.0),
         ];
         for (name, help, value) in gauges {

@@ -23,21 +23,21 @@ impl LineLogger {
 
     fn line_at(&mut self, event: &RunEvent, now: Instant) -> Option<String> {
         Some(match event {
-            RunEvent::Preparing { what, done, all } => {
+            RunEvent::Preparing { step: what, done, total } => {
                 let is_new = self.last_step.is_none_or(|(step, _)| step != *what);
                 let is_due = self.last_step.is_some_and(|(_, at)| now.duration_since(at) >= LINE_INTERVAL);
-                if !is_new && !is_due && done < all {
+                if !is_new && !is_due && done < total {
                     return None;
                 }
                 // A completed step is logged only once; its timestamp is then set in the future.
-                if done == all && self.last_step.is_some_and(|(step, at)| step == *what && at > now) {
+                if done == total && self.last_step.is_some_and(|(step, at)| step == *what && at > now) {
                     return None;
                 }
-                self.last_step = Some((what, if done == all { now + Duration::from_secs(86_400) } else { now }));
-                format!("{what}: {done} of {all}")
+                self.last_step = Some((what, if done == total { now + Duration::from_secs(86_400) } else { now }));
+                format!("{what}: {done} of {total}")
             }
-            RunEvent::Wanted(instruction) => instruction.clone(),
-            RunEvent::Begun { lasts_s: duration_s } => format!("run started, {duration_s:.0} s"),
+            RunEvent::Instruction(instruction) => instruction.clone(),
+            RunEvent::Started { duration_s } => format!("run started, {duration_s:.0} s"),
             RunEvent::Fault(fault) => fault_line(fault),
             RunEvent::Converging => "waiting for deliveries".to_owned(),
             RunEvent::Auditing => "checking the history".to_owned(),
@@ -62,7 +62,7 @@ fn second_line(moment: &Moment) -> String {
     let post = stats("post");
     let deliver = stats("deliver");
     let viewers = moment.actions.get("viewer_deliver").map(|it| format!(", {} to viewers p99 {} ms", it.count, ms(it.p99_us)));
-    let violations = if moment.offences > 0 { format!(", {} VIOLATIONS", moment.offences) } else { String::new() };
+    let violations = if moment.violations > 0 { format!(", {} VIOLATIONS", moment.violations) } else { String::new() };
     format!(
         "{:>5.0} s  {} connections, {} posts/s p99 {} ms, {} deliveries/s p99 {} ms{}, {} in flight, harness lag p99 {} ms, CPU {:.0} %{violations}",
         moment.at_s,
@@ -103,6 +103,6 @@ mod tests {
 
     #[test]
     fn violations_appear_in_the_status_line() {
-        assert!(second_line(&Moment { offences: 2, ..Moment::default() }).contains("2 VIOLATIONS"));
+        assert!(second_line(&Moment { violations: 2, ..Moment::default() }).contains("2 VIOLATIONS"));
     }
 }

@@ -73,7 +73,7 @@ impl View {
         if let Some(endpoint) = &self.endpoint {
             endpoint.on_event(&event);
         }
-        if let RunEvent::Begun { .. } = event {
+        if let RunEvent::Started { .. } = event {
             self.has_started.store(true, Ordering::Relaxed);
         }
         match &self.renderer {

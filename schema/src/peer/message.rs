@@ -30,41 +30,46 @@ pub enum PeerMessage {
         room: RoomId,
         requests: Vec<Forwarded>,
         /// The requests that must be traced although they are not sampled.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        followed: Vec<TracedMessage>,
+        #[serde(rename = "followed", default, skip_serializing_if = "Vec::is_empty")]
+        traced: Vec<TracedMessage>,
     },
     /// From a room's owner to an entry node: the outcomes of forwarded requests, by [`Forwarded::token`]. It follows all earlier
-    /// broadcasts, and precedes the `Shown` with the requests' own events unless they are retries.
-    Answered { outcomes: Vec<(u64, Outcome)> },
+    /// broadcasts, and precedes the `Events` with the requests' own events unless they are retries.
+    #[serde(rename = "answered")]
+    Outcomes { outcomes: Vec<(u64, Outcome)> },
 
-    /// To a room's owner: subscribes the sender to the room's events. The owner replies with `Following` or `NoRoom`.
-    Follow {
+    /// To a room's owner: subscribes the sender to the room's events. The owner replies with `Subscribed` or `NoRoom`.
+    #[serde(rename = "follow")]
+    Subscribe {
         room: RoomId,
         /// The highest seq that the subscriber already has.
         #[serde(default)]
         known: Option<u64>,
-        /// A request ID that `Following` echoes, or 0 from a node that does not match replies to requests.
-        #[serde(default, skip_serializing_if = "is_zero")]
-        ask: u64,
+        /// A request ID that `Subscribed` echoes, or 0 from a node that does not match replies to requests.
+        #[serde(rename = "ask", default, skip_serializing_if = "is_zero")]
+        request_id: u64,
         /// The subscriber's summary of the room, for an owner that has not loaded the room yet.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         view: Option<RoomView>,
     },
     /// To a room's owner: ends the sender's subscription.
-    Unfollow { room: RoomId },
-    /// From a room's owner to a subscriber: confirms `Follow` with the room's current summary. The events after `known` were sent before
-    /// this message, unless there were too many. All later events follow as `Shown`.
-    Following {
+    #[serde(rename = "unfollow")]
+    Unsubscribe { room: RoomId },
+    /// From a room's owner to a subscriber: confirms `Subscribe` with the room's current summary. The events after `known` were sent before
+    /// this message, unless there were too many. All later events follow as `Events`.
+    #[serde(rename = "following")]
+    Subscribed {
         room: RoomId,
         view: RoomView,
-        /// The `ask` of the `Follow` that this confirms.
-        #[serde(default, skip_serializing_if = "is_zero")]
-        ask: u64,
+        /// The `request_id` of the `Subscribe` that this confirms.
+        #[serde(rename = "ask", default, skip_serializing_if = "is_zero")]
+        request_id: u64,
     },
-    /// From a room's owner, in reply to `Follow`: the room does not exist.
+    /// From a room's owner, in reply to `Subscribe`: the room does not exist.
     NoRoom { room: RoomId },
     /// From a room's owner to a subscriber: applied events, in order.
-    Shown {
+    #[serde(rename = "shown")]
+    Events {
         room: RoomId,
         events: Vec<Event>,
         /// The events that must be traced although they are not sampled.
@@ -72,7 +77,8 @@ pub enum PeerMessage {
         followed: Vec<TracedMessage>,
     },
     /// From a room's owner to a subscriber: an ephemeral event for all of the subscriber's connections in the room.
-    Told {
+    #[serde(rename = "told")]
+    Ephemeral {
         room: RoomId,
         event: ServerEvent,
         /// A connection that must not receive the event, because it sent it.
@@ -81,7 +87,8 @@ pub enum PeerMessage {
     },
 
     /// From a room's previous owner to its new one, ahead of its pending requests: a snapshot that saves loading the room from the store.
-    Awake { room: RoomId, state: RoomSnapshot },
+    #[serde(rename = "awake")]
+    RoomHandover { room: RoomId, state: RoomSnapshot },
 
     /// To a room's owner: the user started or stopped typing. Ephemeral.
     Typing { room: RoomId, user: UserId, on: bool },
@@ -96,35 +103,38 @@ pub enum PeerMessage {
     Changed { user: UserId, room: RoomId, seq: u64, change: UserChange },
     /// From an entry node to a user's session owner: a client event for the session (read marker, unread flag, delivery receipt, draft or
     /// presence status). The response is a `Send`.
-    Said {
+    #[serde(rename = "said")]
+    ClientEvent {
         user: UserId,
         connection: ConnectionId,
         event: ClientEvent,
         /// The event's read marker or unread position lies beyond the room's head, so the session must reject it.
-        #[serde(default)]
-        beyond: bool,
+        #[serde(rename = "beyond", default)]
+        is_beyond_head: bool,
     },
     /// To a user's session owner: a read marker without a connection, set over REST or resent.
-    Marked {
+    #[serde(rename = "marked")]
+    ReadMarker {
         user: UserId,
         room: RoomId,
         seq: u64,
         ordinal: u64,
         /// The marker is a resend that a previous session owner may have seen. It must not undo the user's later changes.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        again: bool,
+        #[serde(rename = "again", default, skip_serializing_if = "std::ops::Not::not")]
+        is_resend: bool,
         /// The highest seq that reached one of the user's devices, if above `seq`.
         #[serde(default, skip_serializing_if = "is_zero")]
         delivered: u64,
     },
     /// From an entry node to a user's session owner: the connection has closed.
     Detached { user: UserId, connection: ConnectionId },
-    /// To the session owner of `users`: subscribes the sender to their presence, which arrives as `Seen`.
+    /// To the session owner of `users`: subscribes the sender to their presence, which arrives as `Presence`.
     Watch { users: Vec<UserId> },
     /// To the session owner of `users`: ends the sender's subscription to their presence.
     Unwatch { users: Vec<UserId> },
     /// From a session owner to a watching node: the user's presence. Only members of one of `rooms` may see it.
-    Seen {
+    #[serde(rename = "seen")]
+    Presence {
         user: UserId,
         status: Status,
         #[serde(default)]
@@ -135,9 +145,11 @@ pub enum PeerMessage {
     /// From a session owner to an entry node: an event to deliver to one of the entry node's connections.
     Send { connection: ConnectionId, event: ServerEvent },
     /// From a session owner to an entry node: the user joined a room. Subscribes these connections to it and sends them its state.
-    Enter { user: UserId, room: SessionRoom, connections: Vec<ConnectionId> },
+    #[serde(rename = "enter")]
+    SubscribeConnections { user: UserId, room: SessionRoom, connections: Vec<ConnectionId> },
     /// From a session owner to an entry node: the user left a room, or it is now hidden from them.
-    Exit { user: UserId, room: RoomId, connections: Vec<ConnectionId> },
+    #[serde(rename = "exit")]
+    UnsubscribeConnections { user: UserId, room: RoomId, connections: Vec<ConnectionId> },
 
     /// To every peer: the login was revoked, so its tokens must be rejected and its connections closed.
     Revoked { user: UserId, login: LoginId },
@@ -169,13 +181,15 @@ pub enum Audience {
 /// A room request that an entry node forwards to the room's owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Forwarded {
-    /// Identifies the request in [`PeerMessage::Answered`].
+    /// Identifies the request in [`PeerMessage::Outcomes`].
     pub token: u64,
     pub user: UserId,
     /// The request's header: its ID, its room and its deduplication fields.
-    pub order: RequestHeader,
+    #[serde(rename = "order")]
+    pub header: RequestHeader,
     /// The action to perform.
-    pub act: RoomCommand,
+    #[serde(rename = "act")]
+    pub command: RoomCommand,
 }
 
 /// The result of a forwarded request.
@@ -183,7 +197,8 @@ pub struct Forwarded {
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     /// The request's event is committed.
-    Landed(Committed),
+    #[serde(rename = "landed")]
+    Committed(Committed),
     Refused(Refusal),
     /// This node did not resolve the request: the room has another owner, moved while the request was in flight, or is temporarily
     /// unavailable. The entry node must resend the request unchanged to the current owner, which may be the same node.

@@ -77,7 +77,8 @@ pub struct SessionRoom {
     #[serde(default, skip_serializing_if = "is_zero")]
     pub since: u64,
     /// The user's read marker.
-    pub mark: ReadMarker,
+    #[serde(rename = "mark")]
+    pub marker: ReadMarker,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_from: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -97,11 +98,14 @@ pub struct DraftState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UserState {
     /// The presence status that the user chose.
-    pub chosen: Status,
+    #[serde(rename = "chosen")]
+    pub chosen_status: Status,
     /// Read markers, by room.
-    pub marks: Vec<(RoomId, ReadMarker)>,
+    #[serde(rename = "marks")]
+    pub read_markers: Vec<(RoomId, ReadMarker)>,
     /// Drafts and unread flags, by room.
-    pub left: Vec<(RoomId, DraftState)>,
+    #[serde(rename = "left")]
+    pub drafts: Vec<(RoomId, DraftState)>,
 }
 
 /// The part of a session's state that comes from room owners' notifications.
@@ -116,10 +120,11 @@ pub struct RoomUpdates {
 /// The state of a session when it passivated or moved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionSnapshot {
-    pub personal: UserState,
+    #[serde(rename = "personal")]
+    pub user_state: UserState,
     /// Memberships and mentions. `None` if they may be stale and must be read from the store.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub told: Option<RoomUpdates>,
+    #[serde(rename = "told", default, skip_serializing_if = "Option::is_none")]
+    pub room_updates: Option<RoomUpdates>,
 }
 
 fn is_zero(number: &u64) -> bool {

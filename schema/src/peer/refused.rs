@@ -1,4 +1,4 @@
-//! Carries a [`RequestError`] between nodes, as a [`PeerMessage::Answered`] with one outcome.
+//! Carries a [`RequestError`] between nodes, as a [`PeerMessage::Outcomes`] with one outcome.
 //!
 //! Every release decodes that message, but as a `Refusal`, which has no field for the reason.
 
@@ -35,7 +35,7 @@ impl RequestError {
 
     /// Returns the token and the error if `message`, decoded from `bytes`, is one refusal with a reason that this release knows.
     pub fn from_peer(message: &PeerMessage, bytes: &[u8]) -> Option<(u64, Self)> {
-        let PeerMessage::Answered { outcomes } = message else { return None };
+        let PeerMessage::Outcomes { outcomes } = message else { return None };
         let [(token, Outcome::Refused(refusal))] = &outcomes[..] else { return None };
         let Message::Answered { mut outcomes } = from_msgpack(bytes).ok()?;
         let (_, Refused::Refused(Additions { reason })) = outcomes.pop()?;
@@ -53,7 +53,7 @@ mod tests {
         let error = RequestError { retry_after_ms: Some(40), ..RequestError::forbidden(Reason::SlowMode, "wait") };
         let bytes = error.encode_for_peer(9);
         let message = PeerMessage::from_msgpack(&bytes).unwrap();
-        assert_eq!(message, PeerMessage::Answered { outcomes: vec![(9, Outcome::Refused(error.clone().into_refusal(0)))] });
+        assert_eq!(message, PeerMessage::Outcomes { outcomes: vec![(9, Outcome::Refused(error.clone().into_refusal(0)))] });
         assert_eq!(RequestError::from_peer(&message, &bytes), Some((9, error)));
     }
 

@@ -8,7 +8,7 @@ use crate::event::{Event, Role};
 use crate::id::{ConnectionId, LoginId, RoomId, SlotId, UserId};
 use crate::server::{Refusal, UserStatus};
 
-/// An RPC request. The response is the [`PeerResponse`] variant of the same name unless stated otherwise, or `Elsewhere` or `Unavailable`.
+/// An RPC request. The response is the [`PeerResponse`] variant of the same name unless stated otherwise, or `NotOwner` or `Unavailable`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PeerRequest {
@@ -17,12 +17,18 @@ pub enum PeerRequest {
         room: RoomId,
         after: u64,
         /// The owner must confirm its ownership with the store after this request arrives, instead of relying on a recent confirmation.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        sure: bool,
+        #[serde(rename = "sure", default, skip_serializing_if = "std::ops::Not::not")]
+        must_confirm: bool,
     },
     /// Like `Tail`, from feature level 2. The response, `Tail`, may omit messages without mentions whose seq is outside the half-open range
     /// `messages`, except for the tail's first and last event.
-    TailExcerpt { room: RoomId, after: u64, sure: bool, messages: (u64, u64) },
+    TailExcerpt {
+        room: RoomId,
+        after: u64,
+        #[serde(rename = "sure")]
+        must_confirm: bool,
+        messages: (u64, u64),
+    },
     /// To a room's owner: returns the room's summary as last broadcast to its subscribers.
     View { room: RoomId },
     /// To a room's owner: returns the recent read receipts. Any node can read older ones from the store.
@@ -44,8 +50,8 @@ pub enum PeerRequest {
         connection: ConnectionId,
         login: LoginId,
         /// The connection is reattaching and already has its rooms, so the response may omit read markers and drafts.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        again: bool,
+        #[serde(rename = "again", default, skip_serializing_if = "std::ops::Not::not")]
+        is_reattach: bool,
     },
     /// To a user's session owner, from feature level 2: continues a `RoomsPart` that ended with the room `after`. The response is `Rooms`.
     RoomsAfter { user: UserId, after: RoomId },
@@ -59,10 +65,17 @@ pub enum PeerRequest {
     Trace { message: TraceQuery },
     /// To any node: returns its newest traces, at most `max`.
     Traces { max: u16 },
-    /// To any node: traces all messages of the room or user `whose` for the next `for_s` seconds. The response is `Follows`.
-    Follow { whose: TraceTarget, for_s: u32 },
+    /// To any node: traces all messages of the room or user `whose` for the next `for_s` seconds. The response is `TracingStarted`.
+    #[serde(rename = "follow")]
+    StartTracing {
+        #[serde(rename = "whose")]
+        target: TraceTarget,
+        #[serde(rename = "for_s")]
+        duration_s: u32,
+    },
     /// To any node: returns the metrics with these names and the busiest rooms, for operators.
-    Figures { names: Vec<String> },
+    #[serde(rename = "figures")]
+    Metrics { names: Vec<String> },
     /// To a room's owner: runs a feature's request. The response is `Rpc` or `RpcFailed`.
     Rpc { request: RoomRpc },
     /// To a user's session owner, from feature level 1: returns, as `Memberships`, the user's membership changes in all slots' tails.
@@ -132,8 +145,8 @@ pub enum PeerResponse {
         others: Vec<Vec<(RoomId, Option<Role>, u64)>>,
         /// A table version, and all users with changes in the responder's tails whose sessions the caller owns under that table. The caller
         /// can skip this RPC for other users. `None`: no complete list is available.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        named: Option<(u64, Vec<UserId>)>,
+        #[serde(rename = "named", default, skip_serializing_if = "Option::is_none")]
+        changed_users: Option<(u64, Vec<UserId>)>,
     },
     /// Each requested room's head, ordinal and time of its latest event. `None`: the responder does not serve the room.
     Activity {
@@ -156,12 +169,15 @@ pub enum PeerResponse {
     Traces {
         traces: Vec<Trace>,
     },
-    /// Acknowledges `Follow`: tracing has started.
-    Follows,
+    /// Acknowledges `StartTracing`: tracing has started.
+    #[serde(rename = "follows")]
+    TracingStarted,
     /// The responder's metrics.
-    Figures {
+    #[serde(rename = "figures")]
+    Metrics {
         /// Metrics by name, each summed over its labels.
-        figures: Vec<(String, f64)>,
+        #[serde(rename = "figures")]
+        metrics: Vec<(String, f64)>,
         /// The busiest rooms, each with its number of events in the last ten seconds.
         rooms: Vec<(RoomId, u32)>,
     },
@@ -170,7 +186,8 @@ pub enum PeerResponse {
         json: String,
     },
     /// The responder does not serve the room, session or slot. The link carries its table version, which may be newer than the caller's.
-    Elsewhere,
+    #[serde(rename = "elsewhere")]
+    NotOwner,
     /// A temporary failure.
     Unavailable,
     /// The result of a feature's request, as JSON text.

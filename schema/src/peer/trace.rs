@@ -66,9 +66,11 @@ pub enum Step {
     /// The entry node received the request from a client.
     Received {},
     /// The entry node forwarded the request to the room's owner, node `to`.
-    Passed { to: u64 },
+    #[serde(rename = "passed")]
+    Forwarded { to: u64 },
     /// The room's owner received the request from node `from`.
-    Taken { from: u64 },
+    #[serde(rename = "taken")]
+    ReceivedByOwner { from: u64 },
     /// The room assigned the seq.
     Admitted {},
     /// The slot started to append the event, in a block of `events` events.
@@ -76,14 +78,22 @@ pub enum Step {
     /// The store confirmed the append.
     Durable {},
     /// The event was broadcast on this node and sent to the remote subscribers `nodes`.
-    Shown { nodes: Vec<u64> },
+    #[serde(rename = "shown")]
+    Broadcast { nodes: Vec<u64> },
     /// The sender got its response. `refused` is the error code if the request was rejected.
-    Answered {
+    #[serde(rename = "answered")]
+    Responded {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refused: Option<crate::ErrorCode>,
     },
-    /// I/O worker `lot` wrote the event to `connections` connections; `waiting` still have it in their outbox. `users` lists the first.
-    Written { lot: u16, connections: u32, waiting: u32, users: Vec<UserId> },
+    /// I/O worker `worker` wrote the event to `connections` connections; `waiting` still have it in their outbox. `users` lists the first.
+    Written {
+        #[serde(rename = "lot")]
+        worker: u16,
+        connections: u32,
+        waiting: u32,
+        users: Vec<UserId>,
+    },
     /// The user's read marker reached or passed the event.
     Read { user: UserId },
 }

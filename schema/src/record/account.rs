@@ -126,7 +126,7 @@ pub struct PreviousToken {
 impl Login {
     /// How long the row outlasts `expires_at`. Meanwhile a removed device can learn that it must delete its encryption keys, and one
     /// whose login has merely expired still collects them.
-    pub const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;
+    pub const RETAINED_MS: u64 = 30 * 24 * 3600 * 1000;
 
     /// Whether the user has removed the device from another one.
     pub fn is_removed(&self) -> bool {
@@ -193,8 +193,8 @@ pub struct Invite {
     /// The creator's description.
     pub note: String,
     /// `None` if an operator created it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub made_by: Option<UserId>,
+    #[serde(rename = "made_by", default, skip_serializing_if = "Option::is_none")]
+    pub created_by: Option<UserId>,
     pub created_at: u64,
     pub expires_at: u64,
     pub uses: u32,

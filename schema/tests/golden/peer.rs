@@ -15,11 +15,11 @@ use super::event::{access, settings};
 use super::sample::*;
 use super::{files, samples};
 
-const CONNECTION: ConnectionId = ConnectionId { lot: 3, generation: 2, index: 70_000 };
+const CONNECTION: ConnectionId = ConnectionId { worker: 3, generation: 2, index: 70_000 };
 
 fn session_room() -> SessionRoom {
-    let mark = ReadMarker { seq: 12, ordinal: 9, delivered: 14 };
-    SessionRoom { room: room(), role: Role::Moderator, since: 0, mark, unread_from: Some(3), mentions: vec![13], draft: "unsent".into() }
+    let marker = ReadMarker { seq: 12, ordinal: 9, delivered: 14 };
+    SessionRoom { room: room(), role: Role::Moderator, since: 0, marker, unread_from: Some(3), mentions: vec![13], draft: "unsent".into() }
 }
 
 fn view() -> RoomView {
@@ -34,9 +34,12 @@ fn room_snapshot() -> RoomSnapshot {
 
 fn session_snapshot() -> SessionSnapshot {
     let draft = DraftState { text: "unsent".into(), unread_from: Some(3) };
-    let marks = vec![(room(), session_room().mark)];
+    let read_markers = vec![(room(), session_room().marker)];
     let updates = RoomUpdates { roles: vec![(room(), Role::Moderator, 4)], mentions: vec![(room(), vec![13])] };
-    SessionSnapshot { personal: UserState { chosen: Status::Busy, marks, left: vec![(room(), draft)] }, told: Some(updates) }
+    SessionSnapshot {
+        user_state: UserState { chosen_status: Status::Busy, read_markers, drafts: vec![(room(), draft)] },
+        room_updates: Some(updates),
+    }
 }
 
 fn parent() -> Parent {
@@ -46,14 +49,14 @@ fn parent() -> Parent {
 fn steps() -> Vec<Step> {
     let steps = samples!(Step {
         Received "received" => Step::Received {},
-        Passed "passed" => Step::Passed { to: 3 },
-        Taken "taken" => Step::Taken { from: 1 },
+        Forwarded "passed" => Step::Forwarded { to: 3 },
+        ReceivedByOwner "taken" => Step::ReceivedByOwner { from: 1 },
         Admitted "admitted" => Step::Admitted {},
         Appending "appending" => Step::Appending { events: 12 },
         Durable "durable" => Step::Durable {},
-        Shown "shown" => Step::Shown { nodes: vec![1, 17] },
-        Answered "answered" => Step::Answered { refused: None },
-        Answered "answered_refused" => Step::Answered { refused: Some(ErrorCode::Busy) },
+        Broadcast "shown" => Step::Broadcast { nodes: vec![1, 17] },
+        Responded "answered" => Step::Responded { refused: None },
+        Responded "answered_refused" => Step::Responded { refused: Some(ErrorCode::Busy) },
         Written "written" => Step::Written { lot: 1, connections: 9, waiting: 1, users: vec![ann(), bob()] },
         Read "read" => Step::Read { user: bob() },
     });
@@ -64,7 +67,7 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let (room, user) = (room(), ann());
     let header = RequestHeader { id: 7, room, cmid: cmid(), after: 41, prev: Some(prev()) };
     let command = RoomCommand::Post { text: TEXT.into(), reply: Some(7), origin: None };
-    let request = Forwarded { token: 9, user, order: header, act: command };
+    let request = Forwarded { token: 9, user, header, command };
     let traced = TracedMessage { cmid: cmid(), parent: Some(parent()) };
     let committed = Committed { room, cmid: cmid(), seq: 42, ordinal: 31, at: AT };
     let refused = Outcome::Refused(Refusal {
@@ -75,8 +78,9 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let pin = event(9, 8, EventBody::Pin { target: 7, on: true });
     let read = ClientEvent::Read(Read { id: 7, room, seq: 41, ordinal: 30 });
     let template = request.clone();
-    let forwarded = |act| PeerMessage::Requests { room, requests: vec![Forwarded { act, ..template.clone() }], followed: Vec::new() };
-    let set_access = Forwarded { act: RoomCommand::SetAccess(access()), ..request.clone() };
+    let forwarded =
+        |act| PeerMessage::Requests { room, requests: vec![Forwarded { command: act, ..template.clone() }], followed: Vec::new() };
+    let set_access = Forwarded { command: RoomCommand::SetAccess(access()), ..request.clone() };
     let receipts = || vec![ReceiptAdvance { user: bob(), from: (7, 9), to: (41, 42) }];
     let covered = vec![MessageReceipts { seq: 40, author: user, read: 120, delivered: 300 }];
     samples!(PeerMessage {
@@ -89,20 +93,20 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         End "end" => PeerMessage::End {},
         Requests "requests" => PeerMessage::Requests { room, requests: vec![request.clone()], followed: Vec::new() },
         Requests "requests_followed" => PeerMessage::Requests { room, requests: vec![request], followed: vec![traced] },
-        Answered "answered" => PeerMessage::Answered { outcomes: vec![(9, Outcome::Landed(committed)), (10, refused), (11, Outcome::Moved)] },
-        Follow "follow" => PeerMessage::Follow { room, known: Some(41), ask: 0, view: None },
-        Follow "follow_asked" => PeerMessage::Follow { room, known: Some(41), ask: 7, view: None },
-        Follow "follow_viewed" => PeerMessage::Follow { room, known: Some(41), ask: 7, view: Some(view()) },
-        Unfollow "unfollow" => PeerMessage::Unfollow { room },
-        Following "following" => PeerMessage::Following { room, view: view(), ask: 0 },
-        Following "following_asked" => PeerMessage::Following { room, view: view(), ask: 7 },
-        Following "following_removed" => PeerMessage::Following { room, view: RoomView { removed: Some(7), ..view() }, ask: 7 },
-        Following "following_counted" => PeerMessage::Following { room, view: RoomView { online: 2, ..view() }, ask: 7 },
+        Outcomes "answered" => PeerMessage::Outcomes { outcomes: vec![(9, Outcome::Committed(committed)), (10, refused), (11, Outcome::Moved)] },
+        Subscribe "follow" => PeerMessage::Subscribe { room, known: Some(41), ask: 0, view: None },
+        Subscribe "follow_asked" => PeerMessage::Subscribe { room, known: Some(41), ask: 7, view: None },
+        Subscribe "follow_viewed" => PeerMessage::Subscribe { room, known: Some(41), ask: 7, view: Some(view()) },
+        Unsubscribe "unfollow" => PeerMessage::Unsubscribe { room },
+        Subscribed "following" => PeerMessage::Subscribed { room, view: view(), ask: 0 },
+        Subscribed "following_asked" => PeerMessage::Subscribed { room, view: view(), ask: 7 },
+        Subscribed "following_removed" => PeerMessage::Subscribed { room, view: RoomView { removed: Some(7), ..view() }, ask: 7 },
+        Subscribed "following_counted" => PeerMessage::Subscribed { room, view: RoomView { online: 2, ..view() }, ask: 7 },
         NoRoom "no_room" => PeerMessage::NoRoom { room },
-        Shown "shown" => PeerMessage::Shown { room, events: vec![pin.clone()], followed: Vec::new() },
-        Shown "shown_followed" => PeerMessage::Shown { room, events: vec![pin], followed: vec![traced] },
-        Told "told" => PeerMessage::Told { room, event: ServerEvent::Draining {}, except: Some(CONNECTION) },
-        Awake "awake" => PeerMessage::Awake { room, state: room_snapshot() },
+        Events "shown" => PeerMessage::Events { room, events: vec![pin.clone()], followed: Vec::new() },
+        Events "shown_followed" => PeerMessage::Events { room, events: vec![pin], followed: vec![traced] },
+        Ephemeral "told" => PeerMessage::Ephemeral { room, event: ServerEvent::Draining {}, except: Some(CONNECTION) },
+        RoomHandover "awake" => PeerMessage::RoomHandover { room, state: room_snapshot() },
         Typing "typing" => PeerMessage::Typing { room, user, on: true },
         Signal "signal" => PeerMessage::Signal { room, user, kind: "ring".into(), data: "{}".into(), connection: CONNECTION },
         Receipt "receipt" => PeerMessage::Receipt { room, user, seq: 41, delivered: 42 },
@@ -110,18 +114,18 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         Changed "changed_joined" => PeerMessage::Changed { user, room, seq: 42, change: UserChange::Joined { role: Role::Member } },
         Changed "changed_left" => PeerMessage::Changed { user, room, seq: 42, change: UserChange::Left },
         Changed "changed_mentioned" => PeerMessage::Changed { user, room, seq: 42, change: UserChange::Mentioned { by: bob() } },
-        Said "said" => PeerMessage::Said { user, connection: CONNECTION, event: read, beyond: true },
-        Marked "marked" => PeerMessage::Marked { user, room, seq: 41, ordinal: 30, again: false, delivered: 0 },
-        Marked "marked_again" => PeerMessage::Marked { user, room, seq: 41, ordinal: 30, again: true, delivered: 0 },
-        Marked "marked_delivered" => PeerMessage::Marked { user, room, seq: 0, ordinal: 0, again: true, delivered: 41 },
+        ClientEvent "said" => PeerMessage::ClientEvent { user, connection: CONNECTION, event: read, beyond: true },
+        ReadMarker "marked" => PeerMessage::ReadMarker { user, room, seq: 41, ordinal: 30, again: false, delivered: 0 },
+        ReadMarker "marked_again" => PeerMessage::ReadMarker { user, room, seq: 41, ordinal: 30, again: true, delivered: 0 },
+        ReadMarker "marked_delivered" => PeerMessage::ReadMarker { user, room, seq: 0, ordinal: 0, again: true, delivered: 41 },
         Detached "detached" => PeerMessage::Detached { user, connection: CONNECTION },
         Watch "watch" => PeerMessage::Watch { users: vec![user, bob()] },
         Unwatch "unwatch" => PeerMessage::Unwatch { users: vec![user] },
-        Seen "seen" => PeerMessage::Seen { user, status: Status::Busy, last_seen: Some(AT), rooms: vec![room] },
+        Presence "seen" => PeerMessage::Presence { user, status: Status::Busy, last_seen: Some(AT), rooms: vec![room] },
         Send "send" => PeerMessage::Send { connection: CONNECTION, event: done },
-        Enter "enter" => PeerMessage::Enter { user, room: session_room(), connections: vec![CONNECTION] },
-        Enter "enter_since" => PeerMessage::Enter { user, room: SessionRoom { since: 4, ..session_room() }, connections: vec![CONNECTION] },
-        Exit "exit" => PeerMessage::Exit { user, room, connections: vec![CONNECTION] },
+        SubscribeConnections "enter" => PeerMessage::SubscribeConnections { user, room: session_room(), connections: vec![CONNECTION] },
+        SubscribeConnections "enter_since" => PeerMessage::SubscribeConnections { user, room: SessionRoom { since: 4, ..session_room() }, connections: vec![CONNECTION] },
+        UnsubscribeConnections "exit" => PeerMessage::UnsubscribeConnections { user, room, connections: vec![CONNECTION] },
         Notice "notice" => PeerMessage::Notice { to: schema::peer::Audience::User(user), kind: "inbox".into(), data: "{}".into() },
         Revoked "revoked" => PeerMessage::Revoked { user, login: login() },
         Requests "requests_set_access" => PeerMessage::Requests { room, requests: vec![set_access], followed: Vec::new() },
@@ -159,13 +163,13 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Trace "trace" => PeerRequest::Trace { message: TraceQuery::Id { cmid: cmid() } },
         Trace "trace_place" => PeerRequest::Trace { message: TraceQuery::Place { room, seq: 42 } },
         Traces "traces" => PeerRequest::Traces { max: 50 },
-        Follow "follow_room" => PeerRequest::Follow { whose: TraceTarget::Room(room), for_s: 600 },
-        Follow "follow_user" => PeerRequest::Follow { whose: TraceTarget::User(user), for_s: 600 },
+        StartTracing "follow_room" => PeerRequest::StartTracing { whose: TraceTarget::Room(room), for_s: 600 },
+        StartTracing "follow_user" => PeerRequest::StartTracing { whose: TraceTarget::User(user), for_s: 600 },
         Rpc "rpc" => PeerRequest::Rpc {
             request: schema::peer::RoomRpc { room, user, from_client: true, service: "documents".into(), data: "{}".into() },
         },
         NodeReport "node_report" => PeerRequest::NodeReport {},
-        Figures "figures" => PeerRequest::Figures { names: vec!["hubbub_edge_connections".into()] },
+        Metrics "figures" => PeerRequest::Metrics { names: vec!["hubbub_edge_connections".into()] },
     })
 }
 
@@ -180,7 +184,7 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Receipts "receipts" => PeerResponse::Receipts { receipts: vec![(ann(), 40, 41), (bob(), 0, 7)] },
         HandOver "hand_over" => PeerResponse::HandOver { block: 12, heads: vec![(room(), 42)], watermark: None },
         HandOver "hand_over_watermark" => PeerResponse::HandOver { block: 12, heads: Vec::new(), watermark: Some(9) },
-        Sessions "sessions" => PeerResponse::Sessions { sessions: vec![(ann(), session_snapshot()), (bob(), SessionSnapshot { told: None, ..session_snapshot() })], awaited_ms: None },
+        Sessions "sessions" => PeerResponse::Sessions { sessions: vec![(ann(), session_snapshot()), (bob(), SessionSnapshot { room_updates: None, ..session_snapshot() })], awaited_ms: None },
         Sessions "sessions_awaited" => PeerResponse::Sessions { sessions: vec![], awaited_ms: Some(15_000) },
         Memberships "memberships" => PeerResponse::Memberships { changes: vec![(room(), Some(Role::Owner), 1), (workspace(), None, 5)], served: None, others: Vec::new(), named: None },
         Memberships "memberships_served" => PeerResponse::Memberships { changes: Vec::new(), served: Some(vec![1 << 63, 5]), others: Vec::new(), named: None },
@@ -194,12 +198,12 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Traces "traces" => PeerResponse::Traces { traces: vec![trace.clone()] },
         Trace "trace" => PeerResponse::Trace { trace: Some(trace) },
         Trace "trace_none" => PeerResponse::Trace { trace: None },
-        Follows "follows" => PeerResponse::Follows,
+        TracingStarted "follows" => PeerResponse::TracingStarted,
         Rpc "rpc" => PeerResponse::Rpc { data: "{}".into() },
         RpcFailed "rpc_failed" => PeerResponse::RpcFailed { refusal: Refusal { message: "no".into(), ..Refusal::new(0, ErrorCode::Forbidden) } },
         NodeReport "node_report" => PeerResponse::NodeReport { json: "{}".into() },
-        Figures "figures" => PeerResponse::Figures { figures: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
-        Elsewhere "elsewhere" => PeerResponse::Elsewhere,
+        Metrics "figures" => PeerResponse::Metrics { figures: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
+        NotOwner "elsewhere" => PeerResponse::NotOwner,
         Unavailable "unavailable" => PeerResponse::Unavailable,
     })
 }
@@ -219,7 +223,7 @@ fn position_matches_its_golden_file() {
 fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
     let room = room();
     samples!(ExtraMessage {
-        Batch "batch" => ExtraMessage::Batch { messages: vec![PeerMessage::Unfollow { room }, PeerMessage::Online { room, count: 3 }] },
+        Batch "batch" => ExtraMessage::Batch { messages: vec![PeerMessage::Unsubscribe { room }, PeerMessage::Online { room, count: 3 }] },
         MuteCounts "mute_counts.4" => ExtraMessage::MuteCounts { rooms: vec![room], members: vec![schema::peer::UserFilter::EVERYONE] },
         UnmuteCounts "unmute_counts" => ExtraMessage::UnmuteCounts { room },
         Received "received" => ExtraMessage::Received { process: 77, through: 512 },

@@ -155,8 +155,8 @@ fn users() {
     };
     check("login_rotated", &rotated);
     check("login_from_provider", &Login { from_provider: Some(true), ..rotated });
-    let (id, code_hash, note, made_by) = (schema::InviteId::from_bytes([0xab; 16]), [0xab; 32], "for Bob".into(), Some(ann()));
-    check("invite", &Invite { id, code_hash, note, made_by, created_at: AT, expires_at: AT + 1, uses: 1, uses_max: 2 });
+    let (id, code_hash, note, created_by) = (schema::InviteId::from_bytes([0xab; 16]), [0xab; 32], "for Bob".into(), Some(ann()));
+    check("invite", &Invite { id, code_hash, note, created_by, created_at: AT, expires_at: AT + 1, uses: 1, uses_max: 2 });
     check("disabled", &DisabledAccount { user, since: AT });
     check("revocation", &Revocation { login: login(), user, until: AT });
     check("signing_key", &SigningKey { kid: "k1".into(), pkcs8: vec![0x30, 0x2e, 0x02, 0x01], created_at: AT, retired_at: Some(AT) });

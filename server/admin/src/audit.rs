@@ -21,7 +21,7 @@ impl Entry {
         let action = match command {
             AdminCommand::ListUsers { .. }
             | AdminCommand::ListRoomsPage { .. }
-            | AdminCommand::Measured {}
+            | AdminCommand::Measure {}
             | AdminCommand::Top {}
             | AdminCommand::Trace { .. }
             | AdminCommand::Traces {} => {
@@ -29,7 +29,7 @@ impl Entry {
             }
             AdminCommand::Cluster(ClusterAdminCommand::Status {})
             | AdminCommand::Export { after: 1.., .. }
-            | AdminCommand::ExportSaid { after: 1.., .. } => {
+            | AdminCommand::ExportLines { after: 1.., .. } => {
                 return None;
             }
             AdminCommand::ErasureReceipt { .. } => return None,
@@ -38,7 +38,7 @@ impl Entry {
             AdminCommand::ApiKey(command) => format!("api_key.{}", variant_name(command)?.to_lowercase()),
             AdminCommand::Transfer(TransferCommand::Read { .. } | TransferCommand::ListImports {}) => return None,
             AdminCommand::Transfer(command) => variant_name(command)?,
-            AdminCommand::ExportSaid { .. } => "export".to_owned(),
+            AdminCommand::ExportLines { .. } => "export".to_owned(),
             AdminCommand::DisableUser { disabled: false, .. } => "enable_user".to_owned(),
             AdminCommand::Cluster(command) => format!("cluster.{}", variant_name(command)?),
             command => variant_name(command)?,
@@ -52,9 +52,9 @@ impl Entry {
             }
             AdminCommand::ApiKey(ApiKeyAdminCommand::Revoke(key)) => Some(("key", key.to_string())),
             AdminCommand::AddUser { admin, .. } => Some(("admin", admin.to_string())),
-            AdminCommand::EnsureUsers { people: users, .. } => Some(("count", users.len().to_string())),
+            AdminCommand::EnsureUsers { users, .. } => Some(("count", users.len().to_string())),
             AdminCommand::Export { room, .. }
-            | AdminCommand::ExportSaid { room, .. }
+            | AdminCommand::ExportLines { room, .. }
             | AdminCommand::Transfer(TransferCommand::Export { room }) => Some(("room", room.to_string())),
             AdminCommand::Cluster(ClusterAdminCommand::Drain { node } | ClusterAdminCommand::Remove { node }) => {
                 Some(("node", node.to_string()))

@@ -37,7 +37,7 @@ pub enum Error {
     #[error(transparent)]
     Refused(#[from] Refused),
     #[error("the running node did not respond: {0}")]
-    Broken(String),
+    Io(String),
 }
 
 /// Returns `None` if no node runs on this data directory. Fails if the socket is inaccessible or the node does not respond.
@@ -84,7 +84,7 @@ impl AdminClient {
     }
 
     async fn send(mut self, command: serde_json::Result<Vec<u8>>) -> Result<AdminResponse, Error> {
-        let broken = |error: &dyn std::fmt::Display| Error::Broken(error.to_string());
+        let broken = |error: &dyn std::fmt::Display| Error::Io(error.to_string());
         let body = command.map_err(|error| broken(&error))?;
         let request = Request::post(socket::PATH)
             .header(header::HOST, "localhost")
@@ -101,7 +101,7 @@ impl AdminClient {
         match schema::wire::from_json::<Refused>(&body) {
             Ok(refused) => Err(refused.into()),
             // The node runs another version, or does not know the command.
-            Err(_) => Err(Error::Broken(format!("{status}: {}", String::from_utf8_lossy(&body).trim()))),
+            Err(_) => Err(Error::Io(format!("{status}: {}", String::from_utf8_lossy(&body).trim()))),
         }
     }
 }

@@ -24,7 +24,8 @@ pub enum AdminCommand {
     },
     /// Creates up to `ENSURE_USERS_MAX` accounts without passwords. Existing accounts are unchanged.
     EnsureUsers {
-        people: Vec<UserSpec>,
+        #[serde(rename = "people")]
+        users: Vec<UserSpec>,
         /// Also signs each user in, on a device with this label.
         sign_in_as: Option<String>,
     },
@@ -80,7 +81,8 @@ pub enum AdminCommand {
         after: u64,
     },
     /// Like `Export`, but returns lines in the import format.
-    ExportSaid {
+    #[serde(rename = "export_said")]
+    ExportLines {
         room: RoomId,
         after: u64,
     },
@@ -102,7 +104,8 @@ pub enum AdminCommand {
         level: String,
     },
     /// Returns the node's resource usage since it started, and the size of its store.
-    Measured {},
+    #[serde(rename = "measured")]
+    Measure {},
     /// Requires a running node.
     Cluster(cluster::ClusterAdminCommand),
     /// Returns the status and load of all nodes.
@@ -114,8 +117,10 @@ pub enum AdminCommand {
     /// Lists the most recent traces.
     Traces {},
     /// Traces the messages of a room or user for `minutes`.
-    Follow {
-        whose: TraceSubject,
+    #[serde(rename = "follow")]
+    StartTracing {
+        #[serde(rename = "whose")]
+        subject: TraceSubject,
         minutes: u32,
     },
 }
@@ -170,7 +175,8 @@ pub enum AdminResponse {
     Traced(MergedTrace),
     Traces(Vec<MergedTrace>),
     /// Tracing has started on this many nodes.
-    Follows {
+    #[serde(rename = "follows")]
+    TracingStarted {
         nodes: usize,
         minutes: u32,
     },
@@ -182,8 +188,10 @@ pub enum AdminResponse {
         users: Vec<UserEntry>,
     },
     /// The result of `EnsureUsers`, in request order.
-    People {
-        people: Vec<EnsuredUser>,
+    #[serde(rename = "people")]
+    EnsuredUsers {
+        #[serde(rename = "people")]
+        users: Vec<EnsuredUser>,
     },
     Token {
         user: UserId,
@@ -207,7 +215,8 @@ pub enum AdminResponse {
     Transfer(super::transfer::Chunk),
     Exported(Page),
     /// Lines in the import format, up to and including the event `to`.
-    Said {
+    #[serde(rename = "said")]
+    ExportedLines {
         lines: Vec<RawLine>,
         to: u64,
         head: u64,
@@ -249,7 +258,8 @@ pub struct EnsuredUser {
     pub id: UserId,
     pub name: String,
     /// False if the account already existed.
-    pub made: bool,
+    #[serde(rename = "made")]
+    pub is_new: bool,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub signed_in: Option<SignedInEntry>,
 }

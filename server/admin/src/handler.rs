@@ -36,7 +36,7 @@ pub struct AdminHandler {
     pub records: Arc<dyn Records>,
     pub node: Node,
     /// This node's cluster. `None` for offline data.
-    pub group: Option<ClusterHandle>,
+    pub cluster: Option<ClusterHandle>,
     pub observer: Observer,
     /// Samples usage for `hubbub plan`. `None` for offline data.
     pub watch: Option<UsageSampler>,
@@ -45,11 +45,11 @@ pub struct AdminHandler {
     pub slots: u16,
 }
 
-/// A target for admin socket commands. `carry_out` executes one.
+/// A target for admin socket commands. `execute_command` executes one.
 pub trait ExecuteCommand: Clone + Send + Sync + 'static {
-    fn carry_out(&self, command: AdminCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send;
+    fn execute_command(&self, command: AdminCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send;
 
-    fn carry_out_added(&self, _command: AddedCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send {
+    fn execute_added(&self, _command: AddedCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send {
         std::future::ready(Err(Refused::new(ErrorCode::BadRequest, "this command requires a node")))
     }
 }
@@ -60,7 +60,7 @@ pub fn set_log_level(level: &str) -> Result<AdminResponse, Refused> {
 }
 
 impl ExecuteCommand for AdminHandler {
-    async fn carry_out(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
+    async fn execute_command(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
         let entry = super::audit::Entry::for_command(self, &command).await;
         let response = self.execute(command).boxed().await?;
         if let Some(entry) = entry {
@@ -69,7 +69,7 @@ impl ExecuteCommand for AdminHandler {
         Ok(response)
     }
 
-    async fn carry_out_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
+    async fn execute_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
         match command {
             AddedCommand::UserApiKeys { name } => {
                 let keys = ApiKeys::new(Registry::new(features::Host::new(self.node.clone())));
@@ -122,7 +122,7 @@ impl AdminHandler {
                 let user = self.auth.add_user(NewUser { name, display, password, admin }).await?;
                 Ok(AdminResponse::User(user_entry(user)))
             }
-            AdminCommand::EnsureUsers { people: users, sign_in_as } => users::ensure(&self.auth, users, sign_in_as).await,
+            AdminCommand::EnsureUsers { users, sign_in_as } => users::ensure(&self.auth, users, sign_in_as).await,
             AdminCommand::ListUsers { after, limit } => {
                 let users = self.auth.users(&after, limit.min(USERS_PAGE_MAX)).await?;
                 Ok(AdminResponse::Users { users: users.into_iter().map(user_entry).collect() })
@@ -164,13 +164,13 @@ impl AdminHandler {
                 Ok(AdminResponse::RoomPage { rooms, next })
             }
             AdminCommand::Export { room, after } => Ok(AdminResponse::Exported(self.export_page(room, after).await?)),
-            AdminCommand::ExportSaid { room, after } => {
+            AdminCommand::ExportLines { room, after } => {
                 let page = self.export_page(room, after).await?;
                 let mut names = HashMap::new();
                 for user in export::referenced_users(&page) {
                     names.extend(self.auth.user(user).await?.map(|found| (user, found.name)));
                 }
-                Ok(AdminResponse::Said { lines: export::lines(&page, &names), to: page.to, head: page.head })
+                Ok(AdminResponse::ExportedLines { lines: export::lines(&page, &names), to: page.to, head: page.head })
             }
             AdminCommand::CreateRoom { owner, kind, settings, members } => self.create_room(&owner, kind, settings, members).await,
             AdminCommand::CreateBackup(_) | AdminCommand::CheckFiles { .. } | AdminCommand::HealthNotes {} => {
@@ -183,16 +183,16 @@ impl AdminHandler {
                 None => Err(Refused::new(ErrorCode::NotFound, journey::NOT_TRACED)),
             },
             AdminCommand::Traces {} => Ok(AdminResponse::Traces(self.node.traces().await)),
-            AdminCommand::Follow { whose: target, minutes } => {
+            AdminCommand::StartTracing { subject: target, minutes } => {
                 let target = match target {
                     TraceSubject::Room(room) => TraceTarget::Room(self.existing_room(room).await?),
                     TraceSubject::User(name) => TraceTarget::User(self.find_user(&name).await?),
                 };
                 let nodes = self.node.start_tracing(target, minutes.saturating_mul(60)).await;
-                Ok(AdminResponse::Follows { nodes, minutes })
+                Ok(AdminResponse::TracingStarted { nodes, minutes })
             }
-            AdminCommand::Measured {} => Ok(AdminResponse::Measured(self.measurements().await?)),
-            AdminCommand::Cluster(command) => match &self.group {
+            AdminCommand::Measure {} => Ok(AdminResponse::Measured(self.measurements().await?)),
+            AdminCommand::Cluster(command) => match &self.cluster {
                 Some(cluster) => Ok(AdminResponse::Cluster(command::execute(cluster, command).await?)),
                 None => Err(Refused::new(ErrorCode::BadRequest, "cluster commands require a running node")),
             },
@@ -216,7 +216,7 @@ impl AdminHandler {
 
     async fn measurements(&self) -> Result<Measurements, Refused> {
         let no_node = || Refused::new(ErrorCode::BadRequest, "no measurements are available because no node is running");
-        let (sampler, cluster) = self.watch.as_ref().zip(self.group.as_ref()).ok_or_else(no_node)?;
+        let (sampler, cluster) = self.watch.as_ref().zip(self.cluster.as_ref()).ok_or_else(no_node)?;
         let mut measurements = sampler.measurements();
         measurements.nodes = cluster.member.membership().state().nodes.len() as u32;
         if let Some(bytes) = sampler.store_bytes() {

@@ -77,7 +77,7 @@ impl FileCheck {
 }
 
 impl<H: ExecuteCommand> ExecuteCommand for Maintenance<H> {
-    async fn carry_out(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
+    async fn execute_command(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
         match (command, &self.files) {
             (AdminCommand::CreateBackup(request), _) => {
                 self.backups.create(&request).await.map(AdminResponse::BackupReport).map_err(refused)
@@ -87,17 +87,17 @@ impl<H: ExecuteCommand> ExecuteCommand for Maintenance<H> {
             }
             (AdminCommand::HealthNotes {}, _) => {
                 let report = self.health.ready();
-                Ok(AdminResponse::HealthNotes { notes: [report.wrong, report.notes].concat() })
+                Ok(AdminResponse::HealthNotes { notes: [report.failing, report.notes].concat() })
             }
-            (command, _) => self.handler.carry_out(command).await,
+            (command, _) => self.handler.execute_command(command).await,
         }
     }
 
-    async fn carry_out_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
+    async fn execute_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
         let chunk = match (command, &self.files) {
             (AddedCommand::PlainFiles {}, Some(files)) => chunk_of(&files.plain_files().boxed().await.map_err(refused)?),
             (AddedCommand::EncryptFiles {}, Some(files)) => chunk_of(&files.encrypt().boxed().await.map_err(refused)?),
-            (command, _) => return self.handler.carry_out_added(command).await,
+            (command, _) => return self.handler.execute_added(command).await,
         };
         Ok(AdminResponse::Transfer(chunk))
     }

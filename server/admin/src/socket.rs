@@ -48,8 +48,8 @@ pub async fn serve<D: ExecuteCommand>(listener: UnixListener, handler: D) -> io:
 
 async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, body: Bytes) -> Response {
     let result = match (Json::<AdminCommand>::from_bytes(&body), Json::<AddedCommand>::from_bytes(&body)) {
-        (Ok(Json(command)), _) => handler.carry_out(command).await,
-        (_, Ok(Json(command))) => handler.carry_out_added(command).await,
+        (Ok(Json(command)), _) => handler.execute_command(command).await,
+        (_, Ok(Json(command))) => handler.execute_added(command).await,
         (Err(rejection), _) => return rejection.into_response(),
     };
     match result {

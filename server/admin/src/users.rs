@@ -25,7 +25,7 @@ pub async fn ensure(auth: &Auth, users: Vec<UserSpec>, sign_in_as: Option<String
     }
     let label = sign_in_as.as_deref();
     let entries = stream::iter(users).map(|spec| ensure_one(auth, spec, label)).buffered(CONCURRENCY);
-    Ok(AdminResponse::People { people: entries.try_collect().await? })
+    Ok(AdminResponse::EnsuredUsers { people: entries.try_collect().await? })
 }
 
 async fn ensure_one(auth: &Auth, spec: UserSpec, label: Option<&str>) -> Result<EnsuredUser, auth::Error> {
@@ -37,5 +37,5 @@ async fn ensure_one(auth: &Auth, spec: UserSpec, label: Option<&str>) -> Result<
         let auth::SignedIn { identity, access, refresh } = auth.start_login(user.id, origin).await?;
         signed_in = Some(SignedInEntry { device, login: identity.login, access, expires_in_s: auth::refresh_after_s().into(), refresh });
     }
-    Ok(EnsuredUser { id: user.id, name: user.name, made: is_new, signed_in })
+    Ok(EnsuredUser { id: user.id, name: user.name, is_new, signed_in })
 }

@@ -27,13 +27,13 @@ impl Auth {
                 }
                 stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
             }
-            let (held, version) = stored.ok_or(Error::Again)?;
+            let (held, version) = stored.ok_or(Error::Retry)?;
             if held.user != user && !self.is_abandoned(&held).await? {
                 return Ok(None);
             }
             match self.put(&claim, Expect::Version(version)).await? {
                 Put::Done { version } => Ok(Some(version)),
-                Put::Conflict { .. } if held.user == user => Err(Error::Again),
+                Put::Conflict { .. } if held.user == user => Err(Error::Retry),
                 Put::Conflict { .. } => Ok(None),
             }
         })

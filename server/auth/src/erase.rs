@@ -59,7 +59,7 @@ impl Auth {
             self.records().delete(key).await?;
         }
         self.signal_profile(id);
-        rows::delete_where(self.records(), Invite::partition(), |invite: &Invite| invite.made_by == Some(id)).await?;
+        rows::delete_where(self.records(), Invite::partition(), |invite: &Invite| invite.created_by == Some(id)).await?;
         let names = Range::all(FormerName { user: id, name: String::new() }.key(), 1);
         while let Some((former, _)) = self.records().list::<FormerName>(names.clone()).await?.pop() {
             self.release_name(&former.name).await?;
@@ -88,7 +88,7 @@ impl Auth {
             return Ok(self.records().delete(Username::key_of(name)).await?);
         }
         // Either another user has the name now, or an interrupted attempt holds it for up to a minute.
-        self.user_named(name).await?.map(drop).ok_or(Error::Again)
+        self.user_named(name).await?.map(drop).ok_or(Error::Retry)
     }
 
     pub(super) async fn is_erased(&self, user: UserId) -> Result<bool, Error> {

@@ -18,7 +18,7 @@ pub enum Error {
     NameTaken,
     /// A name, password or profile failed validation; the message names the rule.
     #[error("{0}")]
-    Rule(String),
+    Invalid(String),
     #[error("{0}")]
     Forbidden(&'static str),
     #[error("user, device or invitation not found")]
@@ -27,18 +27,18 @@ pub enum Error {
     #[error("there is no user \"{0}\"; run `hubbub user list` to see all users")]
     NoUser(String),
     #[error("too many attempts; retry in {} s", retry_after_ms.div_ceil(1000))]
-    Limited { retry_after_ms: u32 },
+    RateLimited { retry_after_ms: u32 },
     /// The node's limit on queued password checks or outstanding tickets is reached.
     #[error("too many sign-ins in progress; retry shortly")]
     Busy,
     /// A concurrent request changed the same row. This request had no effect and can be retried.
     #[error("conflict with a concurrent update; retry")]
-    Again,
+    Retry,
     #[error(transparent)]
     Store(#[from] store::Error),
     /// A cryptographic operation failed; the log has the reason.
     #[error("internal error: {0}")]
-    Broken(&'static str),
+    Internal(&'static str),
     /// Any other refusal, with its explanation.
     #[error("{1}")]
     Refused(ErrorCode, String),
@@ -55,23 +55,23 @@ impl Error {
             Self::Unauthenticated => ErrorCode::Unauthenticated,
             Self::LoginRevoked => ErrorCode::LoginRevoked,
             Self::NameTaken => ErrorCode::NameTaken,
-            Self::Rule(_) => ErrorCode::BadRequest,
+            Self::Invalid(_) => ErrorCode::BadRequest,
             Self::Forbidden(_) => ErrorCode::Forbidden,
             Self::NotFound | Self::NoUser(_) => ErrorCode::NotFound,
-            Self::Limited { .. } => ErrorCode::RateLimited,
+            Self::RateLimited { .. } => ErrorCode::RateLimited,
             Self::Busy => ErrorCode::Busy,
             Self::Refused(code, _) => *code,
-            Self::Again => ErrorCode::Unavailable,
+            Self::Retry => ErrorCode::Unavailable,
             Self::Store(store::Error::Unknown(_)) => ErrorCode::Unavailable,
             Self::Store(store::Error::ReadOnly(_)) => ErrorCode::ReadOnly,
-            Self::Store(_) | Self::Broken(_) => ErrorCode::Internal,
+            Self::Store(_) | Self::Internal(_) => ErrorCode::Internal,
         }
     }
 
     pub fn retry_after_ms(&self) -> Option<u32> {
         match self {
-            Self::Limited { retry_after_ms } => Some(*retry_after_ms),
-            Self::Busy | Self::Again => Some(1000),
+            Self::RateLimited { retry_after_ms } => Some(*retry_after_ms),
+            Self::Busy | Self::Retry => Some(1000),
             _ => None,
         }
     }

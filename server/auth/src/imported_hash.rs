@@ -15,7 +15,7 @@ pub fn check_password_hash(hash: &str) -> Result<(), Error> {
     let parts = Some(hash).filter(|hash| hash.is_ascii() && is_bcrypt(hash)).and_then(|hash| hash.parse::<bcrypt::HashParts>().ok());
     match parts {
         Some(parts) if (4..=COST_MAX).contains(&parts.get_cost()) => Ok(()),
-        _ => Err(Error::Rule(format!("`password_hash` must be a bcrypt hash ($2a$, $2b$ or $2y$) with a cost of 4 to {COST_MAX}"))),
+        _ => Err(Error::Invalid(format!("`password_hash` must be a bcrypt hash ($2a$, $2b$ or $2y$) with a cost of 4 to {COST_MAX}"))),
     }
 }
 
@@ -37,7 +37,7 @@ impl Auth {
     pub(super) async fn upgrade_hash(&self, user: UserId, password: &str, version: u64) -> Result<(), Error> {
         // The password is the same, so the epoch stays.
         match self.put_password(user, password, self.basis(user).await?.epoch, Expect::Version(version)).await {
-            Err(Error::Again) => Ok(()),
+            Err(Error::Retry) => Ok(()),
             outcome => outcome,
         }
     }

@@ -36,7 +36,7 @@ impl Auth {
         check_limits(uses, days)?;
         let links = self.links(workspace).await?;
         if links.len() >= LINKS_MAX {
-            let full = || Error::Rule(format!("the limit of {LINKS_MAX} invitation links is reached; revoke some first"));
+            let full = || Error::Invalid(format!("the limit of {LINKS_MAX} invitation links is reached; revoke some first"));
             let oldest_used_up = links.iter().rfind(|link| link.is_used_up()).ok_or_else(full)?;
             self.delete_link(oldest_used_up).await?;
         }
@@ -59,7 +59,7 @@ impl Auth {
         let stored = Granted::with_grant(link, Grant { ceiling, ..code_grant(None, Issuer::User(self.basis(by).await?)) });
         match self.put(&stored, Expect::Absent).await? {
             Put::Done { .. } => Ok((stored.record, code)),
-            Put::Conflict { .. } => Err(Error::Again),
+            Put::Conflict { .. } => Err(Error::Retry),
         }
     }
 

@@ -25,7 +25,7 @@ impl Auth {
         let rest::MakeInvite { uses, days, note } = request;
         check_limits(uses, days)?;
         if self.usable_invites().await?.len() >= INVITES_MAX {
-            return Err(Error::Rule(format!("the limit of {INVITES_MAX} invitations is reached; revoke some first")));
+            return Err(Error::Invalid(format!("the limit of {INVITES_MAX} invitations is reached; revoke some first")));
         }
         let code = format!("{PREFIX}{}", secret::generate()?);
         let code_hash = secret::hash(&code);
@@ -33,7 +33,7 @@ impl Auth {
         let id = id_of(&code_hash);
         let expires_at = created_at + u64::from(days) * DAY_MS;
         let note = clean_label(&note);
-        let invite = Invite { id, code_hash, note, made_by: by, created_at, expires_at, uses: 0, uses_max: uses };
+        let invite = Invite { id, code_hash, note, created_by: by, created_at, expires_at, uses: 0, uses_max: uses };
         let issuer = match by {
             Some(admin) => Issuer::Admin(self.basis(admin).await?),
             None => Issuer::Server,
@@ -41,7 +41,7 @@ impl Auth {
         let stored = Granted::with_grant(invite, code_grant(None, issuer));
         match self.put(&stored, Expect::Absent).await? {
             Put::Done { .. } => Ok(rest::MadeInvite { code, invite: entry(stored.record) }),
-            Put::Conflict { .. } => Err(Error::Again),
+            Put::Conflict { .. } => Err(Error::Retry),
         }
     }
 
@@ -83,8 +83,8 @@ impl Auth {
     }
 
     pub(super) async fn is_usable(&self, stored: &Granted<Invite>) -> Result<bool, Error> {
-        let Invite { made_by, created_at, expires_at, uses, uses_max, .. } = stored.record;
-        let issuer = made_by.map_or(Issuer::Server, |user| Issuer::Admin(Basis { user, epoch: created_at }));
+        let Invite { created_by, created_at, expires_at, uses, uses_max, .. } = stored.record;
+        let issuer = created_by.map_or(Issuer::Server, |user| Issuer::Admin(Basis { user, epoch: created_at }));
         Ok(self.now() <= expires_at && uses < uses_max && self.is_valid(&stored.extra.grant.unwrap_or(code_grant(None, issuer))).await?)
     }
 
@@ -104,10 +104,10 @@ impl Auth {
 
 pub(super) fn check_limits(uses: u32, days: u32) -> Result<(), Error> {
     if !(1..=USES_MAX).contains(&uses) {
-        return Err(Error::Rule(format!("`uses` must be between 1 and {USES_MAX}")));
+        return Err(Error::Invalid(format!("`uses` must be between 1 and {USES_MAX}")));
     }
     if !(1..=DAYS_MAX).contains(&days) {
-        return Err(Error::Rule(format!("`days` must be between 1 and {DAYS_MAX}")));
+        return Err(Error::Invalid(format!("`days` must be between 1 and {DAYS_MAX}")));
     }
     Ok(())
 }

@@ -86,7 +86,7 @@ impl Auth {
         let identity = Identity { user, login: LoginId(Uuid::now_v7()), device: origin.device };
         let session = Granted::with_grant(self.new_login(identity, origin, NO_REFRESH_TOKEN), grant);
         if let Put::Conflict { .. } = self.put(&session, Expect::Absent).await? {
-            return Err(Error::Again);
+            return Err(Error::Retry);
         }
         // An administrator who disabled the account meanwhile has not seen this login.
         if let Err(error) = self.check_enabled(user).await {

@@ -37,7 +37,7 @@ pub(super) async fn load(records: &dyn Records, now: u64) -> Result<Vec<SigningK
 async fn put(records: &dyn Records, key: &SigningKey, expect: Expect) -> Result<(), Error> {
     match records.store(key, expect).await? {
         Put::Done { .. } => Ok(()),
-        Put::Conflict { .. } => Err(Error::Again),
+        Put::Conflict { .. } => Err(Error::Retry),
     }
 }
 
@@ -77,7 +77,7 @@ impl Auth {
             return Ok(());
         }
         let installation = self.records().fetch::<Installation>(Installation::key_of()).await?;
-        let (installation, _) = installation.ok_or(Error::Broken("the installation record is missing"))?;
+        let (installation, _) = installation.ok_or(Error::Internal("the installation record is missing"))?;
         let (_, random_half) = installation.id.0.as_u64_pair();
         let kid = format!("{random_half:016x}");
         // The key itself is no proof, because a later rotation deletes it.
@@ -111,7 +111,7 @@ impl Auth {
     pub async fn public_keys(&self) -> Result<JsonWebKeySet, Error> {
         let mut keys = Vec::new();
         for key in load(self.records(), self.now()).await? {
-            let pair = Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Broken("a signing key cannot be read"))?;
+            let pair = Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Internal("a signing key cannot be read"))?;
             let x = URL_SAFE_NO_PAD.encode(pair.public_key());
             keys.push(JsonWebKey { kty: "OKP".into(), crv: "Ed25519".into(), alg: "EdDSA".into(), r#use: "sig".into(), kid: key.kid, x });
         }

@@ -324,7 +324,7 @@ impl Auth {
         } else {
             self.0.ephemeral.count(budget, secret::hash(key)).await?
         };
-        counted.map_err(|retry_after_ms| Error::Limited { retry_after_ms })
+        counted.map_err(|retry_after_ms| Error::RateLimited { retry_after_ms })
     }
 
     /// Refunds an attempt that turned out to be valid. Errors are ignored: a lost refund only counts for one interval.
@@ -334,7 +334,7 @@ impl Auth {
         {
             return;
         }
-        let _ = self.0.ephemeral.give_back(budget, secret::hash(key)).await;
+        let _ = self.0.ephemeral.refund(budget, secret::hash(key)).await;
     }
 
     fn now(&self) -> u64 {

@@ -141,7 +141,7 @@ impl Auth {
     pub(super) async fn put_credential(&self, credential: &Credential, expect: Expect) -> Result<(), Error> {
         match self.put(credential, expect).await? {
             Put::Done { .. } => Ok(()),
-            Put::Conflict { .. } => Err(Error::Again),
+            Put::Conflict { .. } => Err(Error::Retry),
         }
     }
 

@@ -19,8 +19,8 @@ use super::{Auth, Error, Identity, Origin, SignedIn, clean_label, refresh, secre
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Maximum login rows per user, including ended logins that are not deleted yet.
 const ROWS_MAX: usize = 500;
-/// How many ended logins of a user are kept for [`Login::KEPT_MS`].
-const KEPT_MAX: usize = 100;
+/// How many ended logins of a user are kept for [`Login::RETAINED_MS`].
+const RETAINED_MAX: usize = 100;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Ending {
@@ -66,7 +66,7 @@ impl Auth {
         let session = Granted::with_grant(login, grant);
         match self.put(&session, Expect::Absent).await? {
             Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, session.record.created_at, lease)?, refresh }),
-            Put::Conflict { .. } => Err(Error::Again),
+            Put::Conflict { .. } => Err(Error::Retry),
         }
     }
 
@@ -132,7 +132,7 @@ impl Auth {
         match self.put_rotated(&rotated, version).await? {
             None => self.signed_in(&rotated.record, lease_of(&rotated.record, &grant, is_from_provider), next),
             // Only the grant changed meanwhile.
-            Some(other) if other.rotation < rotation => Err(Error::Again),
+            Some(other) if other.rotation < rotation => Err(Error::Retry),
             Some(other) => self.handle_rotated_token(token, device, &other, &grant).await,
         }
     }
@@ -308,12 +308,13 @@ impl Auth {
     pub(super) async fn evict_logins(&self, user: UserId) -> Result<(), Error> {
         let delay_ms = self.0.revoked.lock().login_delay_ms(user, self.now());
         if let Some(retry_after_ms) = delay_ms {
-            return Err(Error::Limited { retry_after_ms });
+            return Err(Error::RateLimited { retry_after_ms });
         }
         let now = self.expiry_time();
         let (active, mut ended): (Vec<_>, Vec<_>) = self.logins(user).await?.into_iter().partition(|(login, _)| login.is_active(now));
         ended.sort_by_key(|(login, _)| std::cmp::Reverse(login.expires_at));
-        let kept = ended.iter().take(KEPT_MAX).take_while(|(login, _)| now <= login.expires_at.saturating_add(Login::KEPT_MS)).count();
+        let kept =
+            ended.iter().take(RETAINED_MAX).take_while(|(login, _)| now <= login.expires_at.saturating_add(Login::RETAINED_MS)).count();
         for (login, _) in &ended[kept..] {
             // A connection outlasts the expiry of its login, and nothing could close it once the row is gone.
             if !login.revoked {

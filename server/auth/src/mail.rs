@@ -36,7 +36,7 @@ impl Auth {
 
     /// Like `spend`, for frequent actions: without Redis, each node counts for itself.
     pub async fn spend_on_node(&self, budget: Budget, key: &[u8]) -> Result<(), Error> {
-        self.0.ephemeral.count(budget, secret::hash(key)).await?.map_err(|retry_after_ms| Error::Limited { retry_after_ms })
+        self.0.ephemeral.count(budget, secret::hash(key)).await?.map_err(|retry_after_ms| Error::RateLimited { retry_after_ms })
     }
 
     pub async fn spend_for_client(&self, budget: Budget, client: IpAddr) -> Result<(), Error> {

@@ -78,7 +78,7 @@ pub fn is_deceptive_char(c: char) -> bool {
 }
 
 fn rule<T>(message: String) -> Result<T, Error> {
-    Err(Error::Rule(message))
+    Err(Error::Invalid(message))
 }
 
 #[cfg(test)]

@@ -30,7 +30,7 @@ impl Passwords {
     /// Computes one hash on the calling thread.
     pub fn new(parallel: usize, waiting_max: usize) -> Result<Self, Error> {
         let mut random_password = [0; 32];
-        aws_lc_rs::rand::fill(&mut random_password).map_err(|_| Error::Broken("random number generator failed"))?;
+        aws_lc_rs::rand::fill(&mut random_password).map_err(|_| Error::Internal("random number generator failed"))?;
         Ok(Self {
             running: Arc::new(Semaphore::new(parallel.max(1))),
             admitted: Arc::new(Semaphore::new(parallel.max(1) + waiting_max)),
@@ -68,7 +68,7 @@ impl Passwords {
             drop((run_permit, admission_permit));
             result
         });
-        task.await.map_err(|_| Error::Broken("password hashing task failed"))
+        task.await.map_err(|_| Error::Internal("password hashing task failed"))
     }
 }
 
@@ -78,7 +78,7 @@ fn argon2() -> Argon2<'static> {
 }
 
 fn hash(password: &[u8]) -> Result<String, Error> {
-    let hash: PasswordHash = argon2().hash_password(password).map_err(|_| Error::Broken("a password could not be hashed"))?;
+    let hash: PasswordHash = argon2().hash_password(password).map_err(|_| Error::Internal("a password could not be hashed"))?;
     Ok(hash.to_string())
 }
 

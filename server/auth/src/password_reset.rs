@@ -38,7 +38,7 @@ impl Auth {
         let grant = code_grant(Some(self.basis(user).await?), issuer);
         let reset = Granted::with_grant(PasswordReset { user, code_hash, created_by: by, expires_at }, grant);
         if let Put::Conflict { .. } = self.put(&reset, Expect::Any).await? {
-            return Err(Error::Again);
+            return Err(Error::Retry);
         }
         tracing::info!(%by, account = %user, "password reset issued");
         Ok(PasswordResetCode { code, expires_at })

@@ -27,10 +27,10 @@ impl Auth {
         let display = display.as_deref().map(name::check_display).transpose()?;
         let status_text = status_text.as_deref().map(name::check_status_text).transpose()?;
         if status_until.is_some() && status_text.as_deref().is_none_or(str::is_empty) {
-            return Err(Error::Rule("`status_until` requires a `status_text`".into()));
+            return Err(Error::Invalid("`status_until` requires a `status_text`".into()));
         }
         if status_until.is_some_and(|until| !(1..=STATUS_MS_MAX).contains(&until.saturating_sub(self.now()))) {
-            return Err(Error::Rule("`status_until` must be a Unix time in milliseconds within the next year".into()));
+            return Err(Error::Invalid("`status_until` must be a Unix time in milliseconds within the next year".into()));
         }
         self.check_not_erased(user).await?;
         let current = self.user(user).await?.ok_or(Error::NotFound)?;
@@ -92,7 +92,7 @@ impl Auth {
             }
             back_off(attempt).await;
         }
-        Err(Error::Again)
+        Err(Error::Retry)
     }
 
     /// Like `current_settings`, without the expiry times.

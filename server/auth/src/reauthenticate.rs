@@ -78,8 +78,8 @@ impl Auth {
     }
 
     /// A refresh proves nothing new, but a token from an issuer does.
-    async fn is_recent(&self, who: Identity, within_ms: u64) -> Result<bool, Error> {
+    async fn is_recent(&self, who: Identity, timeout_ms: u64) -> Result<bool, Error> {
         let Some((session, _)) = self.login(who.user, who.login).await? else { return Ok(false) };
-        Ok(!session.record.revoked && self.now() <= grant_of(&session).proved_at + within_ms)
+        Ok(!session.record.revoked && self.now() <= grant_of(&session).proved_at + timeout_ms)
     }
 }

@@ -31,7 +31,7 @@ pub fn derive(token: &str, salt: &[u8; 32]) -> String {
 /// 32 random bytes.
 pub fn salt() -> Result<[u8; 32], Error> {
     let mut bytes = [0; 32];
-    aws_lc_rs::rand::fill(&mut bytes).map_err(|_| Error::Broken("random number generator failed"))?;
+    aws_lc_rs::rand::fill(&mut bytes).map_err(|_| Error::Internal("random number generator failed"))?;
     Ok(bytes)
 }
 

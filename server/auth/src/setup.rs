@@ -82,7 +82,7 @@ impl Auth {
         }
         let now = self.now();
         let keys = keys::load(self.records(), now).await?;
-        let key = keys.iter().find(|key| key.retired_at.is_none()).ok_or(Error::Again)?;
+        let key = keys.iter().find(|key| key.retired_at.is_none()).ok_or(Error::Retry)?;
         Ok(Some(sign(key, now + SETUP_CODE_MS)))
     }
 

@@ -146,7 +146,7 @@ impl Auth {
         let display = if display.is_empty() { name.to_owned() } else { display };
         match self.add_without_password(UserId(Uuid::now_v7()), name.to_owned(), display).await? {
             Some(user) => Ok((user, true)),
-            None => self.user_named(name).await?.map(|user| (user, false)).ok_or(Error::Again),
+            None => self.user_named(name).await?.map(|user| (user, false)).ok_or(Error::Retry),
         }
     }
 

@@ -20,7 +20,7 @@ impl Auth {
         let until = self.now() + u64::from(LIFE_S) * 1000;
         let lease = self.supports_leases().then_some(access.lease);
         let sealed = self.0.keys.load().seals().seal(&hash, access.identity, lease, until);
-        let stored = self.0.ephemeral.leave(hash, sealed, Duration::from_secs(LIFE_S.into())).await;
+        let stored = self.0.ephemeral.put_single_use(hash, sealed, Duration::from_secs(LIFE_S.into())).await;
         stored.map(|()| ticket).map_err(|_| Error::Busy)
     }
 
@@ -31,7 +31,7 @@ impl Auth {
             return Err(ErrorCode::Unauthenticated);
         }
         let hash = secret::hash(ticket);
-        let Ok(Taken::Yours(sealed)) = self.0.ephemeral.take(hash).await else { return Err(ErrorCode::Unauthenticated) };
+        let Ok(Taken::Consumed(sealed)) = self.0.ephemeral.take(hash).await else { return Err(ErrorCode::Unauthenticated) };
         let now = self.now();
         let (identity, lease) = self.0.keys.load().seals().open(&hash, &sealed, now).ok_or(ErrorCode::Unauthenticated)?;
         self.check_not_revoked(identity.login, lease.and_then(|lease| lease.key))?;

@@ -31,7 +31,7 @@ pub const AUDIENCE: &str = "hubbub";
 const TYPE: &str = "at+jwt";
 const BYTES_MAX: usize = 2048;
 const VERSION: u8 = 1;
-const SIGNING_FAILED: Error = Error::Broken("a token could not be signed");
+const SIGNING_FAILED: Error = Error::Internal("a token could not be signed");
 
 /// The `expires_in_s` of a new access token. It ends up to two minutes before the token does, so that clients that signed in together
 /// spread their refreshes and renewals.
@@ -92,7 +92,7 @@ impl Keyring {
     /// The newest unretired key signs, and all keys verify. Errors: `Broken` if no key can sign or one cannot be parsed.
     pub fn new(keys: &[SigningKey], issuer: &str) -> Result<Self, Error> {
         let newest = keys.iter().filter(|key| key.retired_at.is_none()).max_by_key(|key| (key.created_at, &key.kid));
-        let newest = newest.ok_or(Error::Broken("no signing key available"))?;
+        let newest = newest.ok_or(Error::Internal("no signing key available"))?;
         let mut verifying = HashMap::new();
         for key in keys {
             verifying.insert(key.kid.clone(), DecodingKey::from_ed_der(key_pair(key)?.public_key().as_ref()));
@@ -207,7 +207,7 @@ impl Keyring {
 }
 
 fn key_pair(key: &SigningKey) -> Result<Ed25519KeyPair, Error> {
-    Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Broken("a signing key cannot be read"))
+    Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Internal("a signing key cannot be read"))
 }
 
 fn encode_header(token_type: &str, kid: &str) -> Result<String, Error> {
@@ -220,7 +220,7 @@ fn encode_part(part: &impl Serialize) -> Result<String, Error> {
 
 /// `now` is in milliseconds.
 pub fn generate_key(now: u64) -> Result<SigningKey, Error> {
-    let broken = |_| Error::Broken("signing key generation failed");
+    let broken = |_| Error::Internal("signing key generation failed");
     let mut kid = [0; 8];
     aws_lc_rs::rand::fill(&mut kid).map_err(broken)?;
     let pkcs8 = Ed25519KeyPair::generate().and_then(|pair| pair.to_pkcs8()).map_err(broken)?;

@@ -28,7 +28,7 @@ impl VerifiedTokens {
     /// Errors: `Broken` if the random number generator fails.
     pub fn new() -> Result<Self, Error> {
         let mut salt = [0; 16];
-        aws_lc_rs::rand::fill(&mut salt).map_err(|_| Error::Broken("random number generator failed"))?;
+        aws_lc_rs::rand::fill(&mut salt).map_err(|_| Error::Internal("random number generator failed"))?;
         let buckets = TOKENS_MAX / WAYS / SHARDS;
         Ok(Self { salt, shards: std::array::from_fn(|_| Mutex::new(vec![[Digest::default(); WAYS]; buckets].into())) })
     }

@@ -49,7 +49,7 @@ impl Cql {
             user: self.user.clone(),
             password: self.password.clone(),
             authority: Some(self.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty()),
-            within: Duration::from_millis(call_ms.into()),
+            timeout: Duration::from_millis(call_ms.into()),
             accepts_data_loss: self.accept_data_loss,
             ..CqlConfig::new(self.contact_points.clone(), self.keyspace.clone())
         }

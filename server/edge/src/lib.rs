@@ -52,7 +52,7 @@ pub use peer::{Peer, TrustedProxies};
 pub use users::Users;
 pub use workers::{IoWorkers, Prepared, WorkerMode};
 
-/// An event from an I/O worker to the actors. Every `Hello` must be answered with `WorkerCommand::Greet` or `WorkerCommand::Close`, and
+/// An event from an I/O worker to the actors. Every `Hello` must be answered with `WorkerCommand::InitialSync` or `WorkerCommand::Close`, and
 /// every request that has an ID with exactly one response.
 #[derive(Debug)]
 pub enum WorkerEvent {
@@ -74,10 +74,10 @@ pub enum WorkerEvent {
         user: Option<UserId>,
         request: Renew,
     },
-    /// The worker (`lot`) has dropped `count` of the subscriptions to the room for which it received a `Join`.
-    Left {
+    /// The worker (`worker`) has dropped `count` of the subscriptions to the room for which it received a `Join`.
+    Unsubscribed {
         room: RoomId,
-        lot: u16,
+        worker: u16,
         count: u32,
     },
     /// Sent once per `Hello`, with `user` set after the initial sync. Sent again if an initial sync arrives for a closed connection.
@@ -103,10 +103,10 @@ impl WorkerEvent {
     /// The I/O worker that sent it.
     pub fn worker(&self) -> u16 {
         match self {
-            Self::Hello { connection, .. } | Self::Event { connection, .. } | Self::Closed { connection, .. } => connection.lot,
-            Self::Renew { connection, .. } => connection.lot,
-            Self::Viewer(ViewerEvent::Subscribe { connection, .. } | ViewerEvent::Read { connection, .. }) => connection.lot,
-            Self::Left { lot: worker, .. } | Self::Viewer(ViewerEvent::Count { worker, .. }) => *worker,
+            Self::Hello { connection, .. } | Self::Event { connection, .. } | Self::Closed { connection, .. } => connection.worker,
+            Self::Renew { connection, .. } => connection.worker,
+            Self::Viewer(ViewerEvent::Subscribe { connection, .. } | ViewerEvent::Read { connection, .. }) => connection.worker,
+            Self::Unsubscribed { worker, .. } | Self::Viewer(ViewerEvent::Count { worker, .. }) => *worker,
         }
     }
 }

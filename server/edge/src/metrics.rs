@@ -129,10 +129,10 @@ pub struct ListenerMetrics {
 
 impl ListenerMetrics {
     pub fn new() -> Self {
-        let refused = |why: &'static str| {
+        let refused = |reason: &'static str| {
             counter!(
                 description: "Client connections rejected. `why` names the limit or check.",
-                "hubbub_edge_refused_total", "why" => why
+                "hubbub_edge_refused_total", "why" => reason
             )
         };
         Self {

@@ -48,7 +48,7 @@ pub struct Entry {
     /// The node is draining, and the connection closes as soon as its requests are answered.
     pub draining: bool,
     /// The worker has sent `heartbeat`, and no byte has arrived since.
-    pub awaits_answer: bool,
+    pub awaits_response: bool,
     /// The second in which an event without an ID was last rejected, or 0 if none was. It wraps after 18 hours.
     pub refused_at: u16,
     /// When the last byte arrived. Before `hello`, when the connection opened; with `awaits_answer`, when the heartbeat was sent; while
@@ -88,7 +88,7 @@ impl Entry {
             unread: false,
             peer_closed: false,
             draining: false,
-            awaits_answer: false,
+            awaits_response: false,
             last_activity: Tick(0),
             check_at: Tick(0),
             parser: Parser::default(),
@@ -108,7 +108,7 @@ impl Entry {
     /// Restarts the connection's silence.
     pub fn mark_active(&mut self, now: Tick) {
         self.last_activity = now;
-        self.awaits_answer = false;
+        self.awaits_response = false;
     }
 }
 

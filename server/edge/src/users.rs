@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     fn connection(index: u32) -> ConnectionId {
-        ConnectionId { lot: 0, generation: 0, index }
+        ConnectionId { worker: 0, generation: 0, index }
     }
 
     #[test]

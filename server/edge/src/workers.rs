@@ -153,7 +153,7 @@ impl IoWorkers {
     pub fn close_slowest(&self, bytes: u64) {
         let per_worker = bytes.div_ceil(self.shared.queues.len() as u64);
         if per_worker > 0 {
-            self.shared.queues.iter().for_each(|queue| queue.push(WorkerCommand::Slowest { bytes: per_worker }));
+            self.shared.queues.iter().for_each(|queue| queue.push(WorkerCommand::CloseSlowest { bytes: per_worker }));
         }
     }
 

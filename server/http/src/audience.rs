@@ -40,7 +40,7 @@ pub async fn set_access(
             http.permit(who.user, room, Action::SetAccess).await?;
         }
         let staged = http.0.node.reader().stage_viewer_settings(room, key.cmid(who.user, room, None), settings).await;
-        staged.map_err(|refused| Problem::new(refused.code, refused.why))?;
+        staged.map_err(|refused| Problem::new(refused.code, refused.reason))?;
     }
     http.commit(who, room, key, None, RoomCommand::SetAccess(access)).await
 }

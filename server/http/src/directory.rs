@@ -49,7 +49,7 @@ pub async fn search(http: &Http, who: Identity, workspace: Option<RoomId>, text:
         users.extend(candidates.into_iter().filter(|user| !hidden.contains(user)));
     }
     let rooms = http.0.node.rooms(caller).await?;
-    add_colleagues(http, caller, &rooms, text, &mut users).await?;
+    add_workspace_members(http, caller, &rooms, text, &mut users).await?;
     if !is_confined {
         add_participants(http, caller, &rooms, &mut users).await?;
     }
@@ -70,7 +70,13 @@ async fn unlisted(tenants: Option<&Tenants>, users: &[UserId]) -> Result<Vec<Use
 }
 
 /// Adds the members of the caller's workspaces, and the customers of those in which the caller is staff.
-async fn add_colleagues(http: &Http, caller: UserId, rooms: &[RoomState], text: &str, users: &mut HashSet<UserId>) -> Result<(), Problem> {
+async fn add_workspace_members(
+    http: &Http,
+    caller: UserId,
+    rooms: &[RoomState],
+    text: &str,
+    users: &mut HashSet<UserId>,
+) -> Result<(), Problem> {
     for room in rooms {
         if room.kind == RoomKind::Workspace {
             match add_members(http, caller, room.room, users).await {

@@ -63,7 +63,7 @@ pub async fn pins(
     let after = list.after()?.map_or(0, |last| last.as_u64_pair().1);
     let pinned = http.0.node.pins(who.user, room, after, limit).await?;
     let cursor = pinned.next.and_then(|seq| cursor(Some(Uuid::from_u64_pair(0, seq)), limit, limit));
-    let annotations = pinned.marks.into_iter().filter(|annotation| annotation.body.protocol_level() <= level).collect();
+    let annotations = pinned.annotations.into_iter().filter(|annotation| annotation.body.protocol_level() <= level).collect();
     Ok(Json(Pins { events: pinned.events, marks: annotations, cursor }))
 }
 

@@ -119,7 +119,7 @@ async fn receive(request: Request, is_json: bool) -> Result<Bytes, Problem> {
 }
 
 pub fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, Problem> {
-    let invalid = |why: &str| Problem::new(ErrorCode::BadRequest, format!("invalid request body: {why}"));
+    let invalid = |reason: &str| Problem::new(ErrorCode::BadRequest, format!("invalid request body: {reason}"));
     if text.trim_ascii_start().first() != Some(&b'{') {
         return Err(invalid("expected a JSON object, such as {\"name\": \"value\"}"));
     }

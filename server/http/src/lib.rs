@@ -238,17 +238,17 @@ impl Http {
     }
 
     /// Submits a room command as the caller and waits until it commits. Errors: the room's refusal, `unavailable`.
-    async fn commit(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<Ack, Problem> {
-        self.submit(who.user, room, key, after, act).await
+    async fn commit(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, command: RoomCommand) -> Result<Ack, Problem> {
+        self.submit(who.user, room, key, after, command).await
     }
 
     /// Like `commit`, on behalf of any user.
-    async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<Ack, Problem> {
-        let header = key.header(&self.0.node, user, room, after, &act).await;
+    async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, command: RoomCommand) -> Result<Ack, Problem> {
+        let header = key.header(&self.0.node, user, room, after, &command).await;
         if let Some(parent) = key.parent {
             self.0.node.set_trace_parent(user, &header, parent);
         }
-        let (submission, result) = Submission::new(user, header, act);
+        let (submission, result) = Submission::new(user, header, command);
         match self.enabled::<Arc<Gate>>().filter(|gate| gate.is_active()) {
             Some(gate) => gate.submit([submission]),
             None => self.0.node.submit([submission]),

@@ -49,11 +49,11 @@ pub async fn invite_or_promote(
     key: Key,
     Body(body): Body<PutMember>,
 ) -> Result<Ack, Problem> {
-    let act = match body.role {
+    let command = match body.role {
         Some(role) => RoomCommand::Role { user, role },
         None => RoomCommand::Invite { user },
     };
-    http.commit(who, room, key, None, act).await
+    http.commit(who, room, key, None, command).await
 }
 
 pub async fn kick(

@@ -33,8 +33,8 @@ pub async fn edit(
 ) -> Result<Ack, Problem> {
     let key = if acting.is_some() { redacting(&http, who.user, room, key, &body).await? } else { key };
     let (first, (last_key, last)) = edit_commands(target, key, body)?;
-    if let Some((key, act)) = first {
-        let _ = http.commit(who, room, key, None, act).await?;
+    if let Some((key, command)) = first {
+        let _ = http.commit(who, room, key, None, command).await?;
     }
     http.commit(who, room, last_key, None, last).await
 }
@@ -60,7 +60,7 @@ pub(super) fn edit_commands(target: u64, key: Key, update: UpdateMessage) -> Res
             let last = (key.step("custom"), custom);
             Ok((Some((key, text)), last))
         }
-        (Some(act), None) | (None, Some(act)) => Ok((None, (key, act))),
+        (Some(command), None) | (None, Some(command)) => Ok((None, (key, command))),
         (None, None) => Err(Problem::new(ErrorCode::BadRequest, "fields `text`, `custom`: at least one is required")),
     }
 }

@@ -80,8 +80,8 @@ impl From<ErrorCode> for Problem {
 }
 
 impl From<Refused> for Problem {
-    fn from(Refused { code, why }: Refused) -> Self {
-        Self::new(code, why)
+    fn from(Refused { code, reason }: Refused) -> Self {
+        Self::new(code, reason)
     }
 }
 

@@ -141,11 +141,11 @@ impl Key {
     }
 
     /// The header of the room request. The room stores no key for a caller who sent none.
-    pub(crate) async fn header(&self, node: &Node, user: UserId, room: RoomId, after: Option<u64>, act: &RoomCommand) -> RequestHeader {
+    pub(crate) async fn header(&self, node: &Node, user: UserId, room: RoomId, after: Option<u64>, command: &RoomCommand) -> RequestHeader {
         if self.is_given() {
             return RequestHeader { id: 0, room, cmid: self.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
         }
-        let header = node.unkeyed_header(room, act).await;
+        let header = node.unkeyed_header(room, command).await;
         let cmid = if self.is_redaction { header.cmid.into_redaction() } else { header.cmid };
         // The room still refuses an `after` beyond its head.
         RequestHeader { cmid, after: header.after.max(after.unwrap_or(0)), ..header }

@@ -38,8 +38,8 @@ pub struct Report {
     pub ok: bool,
     pub phase: Phase,
     /// The failing checks, as "name: reason".
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub wrong: Vec<String>,
+    #[serde(rename = "wrong", skip_serializing_if = "Vec::is_empty")]
+    pub failing: Vec<String>,
     /// Problems that are no reason to route traffic elsewhere, and features that are off.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
@@ -121,8 +121,8 @@ impl Health {
         self.report(true, failures(&self.0.live.read()))
     }
 
-    fn report(&self, is_phase_ok: bool, wrong: Vec<String>) -> Report {
-        Report { ok: is_phase_ok && wrong.is_empty(), phase: self.phase(), wrong, notes: Vec::new() }
+    fn report(&self, is_phase_ok: bool, failing: Vec<String>) -> Report {
+        Report { ok: is_phase_ok && failing.is_empty(), phase: self.phase(), failing, notes: Vec::new() }
     }
 }
 
@@ -141,11 +141,11 @@ mod tests {
         health.serving();
         assert!(health.started().ok && health.ready().ok);
         health.ready_while("store", || Err("the disk is nearly full".into()));
-        assert_eq!(health.ready().wrong, ["store: the disk is nearly full"]);
+        assert_eq!(health.ready().failing, ["store: the disk is nearly full"]);
         assert!(health.live().ok, "a readiness failure must not fail liveness");
         assert!(!health.readiness_of("store")() && health.readiness_of("memory")());
         health.note_while("group", || Err("no quorum".into()));
-        assert_eq!((health.ready().wrong.len(), health.ready().notes), (1, vec!["group: no quorum".to_owned()]));
+        assert_eq!((health.ready().failing.len(), health.ready().notes), (1, vec!["group: no quorum".to_owned()]));
         health.draining();
         assert!(health.started().ok && !health.ready().ok);
     }

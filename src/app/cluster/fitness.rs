@@ -17,7 +17,7 @@ use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 
 /// Requests in flight are unlikely to succeed, and the node may be fit again after a second.
-const CLOSE_WITHIN_MS: u32 = 500;
+const CLOSE_TIMEOUT_MS: u32 = 500;
 /// Clients reconnect after a random delay, up to this much per connection and `SPREAD_MS_MAX` in all.
 const SPREAD_MS_PER_CONNECTION: usize = 1;
 const SPREAD_MS_MAX: usize = 5_000;
@@ -87,7 +87,7 @@ pub async fn redirect_clients(membership: Membership, node: Node, listener: Weak
         listener.set_unfit(is_unfit);
         if is_unfit {
             let spread_ms = (workers.connections() * SPREAD_MS_PER_CONNECTION).min(SPREAD_MS_MAX) as u32;
-            node.drain_connections(Drain { within_ms: CLOSE_WITHIN_MS, spread_ms, in_turn: false });
+            node.drain_connections(Drain { timeout_ms: CLOSE_TIMEOUT_MS, spread_ms, is_staggered: false });
         }
         drop((listener, workers));
         tokio::select! {

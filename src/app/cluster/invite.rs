@@ -46,7 +46,7 @@ impl Invites {
     where
         F: Future<Output = Result<Member, cluster::member::Error>>,
     {
-        use cluster::member::Error::{NobodyThere, NotLetIn, OtherAuthority};
+        use cluster::member::Error::{JoinRefused, NoSeedReachable, OtherAuthority};
         let deadline = Instant::now() + JOIN_TIMEOUT;
         let mut has_logged = false;
         loop {
@@ -65,7 +65,7 @@ impl Invites {
                 None if claim.members.is_empty() => "its node runs without cluster.listen".to_owned(),
                 None => format!("{} has not stored a join token", claim.members.join(", ")),
                 token => match start(token).await {
-                    Err(error @ (NobodyThere(_) | NotLetIn(_) | OtherAuthority)) => error.to_string(),
+                    Err(error @ (NoSeedReachable(_) | JoinRefused(_) | OtherAuthority)) => error.to_string(),
                     started => return Ok(started?),
                 },
             };

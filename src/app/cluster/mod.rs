@@ -55,7 +55,7 @@ pub async fn start(
 pub(super) async fn start_without_slots(
     config: &Config,
     standalone: StandaloneReason,
-    (slots, above): (u16, u64),
+    (slots, highest_grant): (u16, u64),
     invites: &Invites,
     chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
@@ -80,10 +80,10 @@ pub(super) async fn start_without_slots(
             weight: options.weight,
             release: schema::level::FeatureLevel::CURRENT.advertise(VERSION),
             slots,
-            above,
+            highest_grant,
             join: None,
             seeds: options.join.clone(),
-            certificates_last: NODE_CERTIFICATE_LIFETIME,
+            certificate_lifetime: NODE_CERTIFICATE_LIFETIME,
         };
         let start_member = |join| Member::start_without_slots(cluster::member::Config { join, ..settings.clone() }, chat.clone());
         let member = if standalone.is_none() && token.is_none() {

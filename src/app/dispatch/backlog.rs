@@ -1,12 +1,12 @@
 //! Pure. Decides which hellos wait for their turn, and when the others should return.
 //!
 //! A burst that the node can clear within `WAIT_MAX_MS` is absorbed. Beyond that the node sheds: until all refused clients are due back, it
-//! keeps only the hellos that can start within `PATIENCE_MS`.
+//! keeps only the hellos that can start within `CLIENT_TIMEOUT_MS`.
 
 use std::collections::{BTreeMap, VecDeque};
 
 /// Released SDKs abandon an attempt after 3 s, which must include the sync.
-pub const PATIENCE_MS: u64 = 2_000;
+pub const CLIENT_TIMEOUT_MS: u64 = 2_000;
 const WAIT_MAX_MS: u64 = 8_000;
 /// Limits the memory of waiting hellos.
 pub const WAITING_MAX: usize = 8_192;
@@ -20,7 +20,7 @@ const SPREAD_MAX_MS: u64 = 60_000;
 
 #[derive(Debug, Default)]
 pub struct Backlog {
-    /// When the syncs of the last `PATIENCE_MS` started.
+    /// When the syncs of the last `CLIENT_TIMEOUT_MS` started.
     starts_ms: VecDeque<u64>,
     /// The number of refused clients, by the second in which they are due back.
     returning: BTreeMap<u64, u64>,
@@ -39,10 +39,10 @@ impl Backlog {
         waiting < WAITING_MAX && (self.returning.is_empty() || waiting < WAITING_MIN_WHILE_SHEDDING.max(self.starts_ms.len() * 3 / 4))
     }
 
-    /// Whether a hello may wait for another `PATIENCE_MS`.
+    /// Whether a hello may wait for another `CLIENT_TIMEOUT_MS`.
     pub fn may_stay(&mut self, waiting: usize, waited_ms: u64, now_ms: u64) -> bool {
         self.expire(now_ms);
-        let clearable = self.starts_ms.len() * (WAIT_MAX_MS / PATIENCE_MS) as usize;
+        let clearable = self.starts_ms.len() * (WAIT_MAX_MS / CLIENT_TIMEOUT_MS) as usize;
         self.returning.is_empty() && waited_ms < WAIT_MAX_MS && waiting <= clearable.max(WAITING_MIN)
     }
 
@@ -53,7 +53,7 @@ impl Backlog {
             self.shedding_since_ms = now_ms;
         }
         let clients = waiting as u64 + self.returning.values().sum::<u64>();
-        let clear_ms = clients * PATIENCE_MS / self.starts_ms.len().max(1) as u64;
+        let clear_ms = clients * CLIENT_TIMEOUT_MS / self.starts_ms.len().max(1) as u64;
         // The rate during a failover is far below the later one, so a long delay also needs a backlog that has lasted.
         let credible_ms = SPREAD_MIN_MS + 2 * now_ms.saturating_sub(self.shedding_since_ms);
         let spread_ms = clear_ms.min(credible_ms).clamp(SPREAD_MIN_MS, SPREAD_MAX_MS);
@@ -64,13 +64,13 @@ impl Backlog {
 
     /// A client that tires of waiting starts the shedding. The queue would otherwise admit each hello just as its client gives up.
     pub fn record_departure(&mut self, waited_ms: u64, now_ms: u64) {
-        if waited_ms >= PATIENCE_MS {
+        if waited_ms >= CLIENT_TIMEOUT_MS {
             self.refuse(0, 0.0, now_ms);
         }
     }
 
     fn expire(&mut self, now_ms: u64) {
-        self.starts_ms.drain(..self.starts_ms.partition_point(|at_ms| at_ms + PATIENCE_MS < now_ms));
+        self.starts_ms.drain(..self.starts_ms.partition_point(|at_ms| at_ms + CLIENT_TIMEOUT_MS < now_ms));
         self.returning.retain(|second, _| *second >= now_ms / 1_000);
     }
 }
@@ -90,15 +90,15 @@ mod tests {
     fn a_burst_waits_if_the_node_can_clear_it() {
         let mut backlog = busy();
         assert!(backlog.may_enter(5_000, 2_000) && !backlog.may_enter(WAITING_MAX, 2_000));
-        assert!(backlog.may_stay(400, PATIENCE_MS, 2_000));
-        assert!(!backlog.may_stay(401, PATIENCE_MS, 2_000) && !backlog.may_stay(1, WAIT_MAX_MS, 2_000));
+        assert!(backlog.may_stay(400, CLIENT_TIMEOUT_MS, 2_000));
+        assert!(!backlog.may_stay(401, CLIENT_TIMEOUT_MS, 2_000) && !backlog.may_stay(1, WAIT_MAX_MS, 2_000));
     }
 
     #[test]
     fn the_queue_is_short_until_the_refused_clients_are_due_back() {
         let mut backlog = busy();
         assert_eq!(backlog.refuse(500, 1.0, 2_000), 5_000);
-        assert!(backlog.may_enter(74, 2_000) && !backlog.may_enter(75, 2_000) && !backlog.may_stay(1, PATIENCE_MS, 2_000));
+        assert!(backlog.may_enter(74, 2_000) && !backlog.may_enter(75, 2_000) && !backlog.may_stay(1, CLIENT_TIMEOUT_MS, 2_000));
         assert!(!backlog.may_enter(500, 7_000) && backlog.may_enter(500, 8_000));
     }
 

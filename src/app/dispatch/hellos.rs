@@ -13,7 +13,7 @@ use schema::ConnectionId;
 use store::locks::NodeMutex;
 use tokio::sync::oneshot;
 
-use super::backlog::{Backlog, PATIENCE_MS, WAITING_MAX};
+use super::backlog::{Backlog, CLIENT_TIMEOUT_MS, WAITING_MAX};
 
 pub struct HelloQueue {
     recovery: Arc<Recovery>,
@@ -91,7 +91,7 @@ impl HelloQueue {
                     self.backlog.lock().record_start(self.uptime.elapsed_ms());
                     break Ok(permit);
                 }
-                () = tokio::time::sleep(Duration::from_millis(PATIENCE_MS)) => {}
+                () = tokio::time::sleep(Duration::from_millis(CLIENT_TIMEOUT_MS)) => {}
             }
             let now_ms = self.uptime.elapsed_ms();
             if !self.backlog.lock().may_stay(self.waiting.load(Relaxed), now_ms - arrived_ms, now_ms) {
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     fn connection(index: u32) -> ConnectionId {
-        ConnectionId { lot: 0, generation: 0, index }
+        ConnectionId { worker: 0, generation: 0, index }
     }
 
     #[tokio::test(start_paused = true)]

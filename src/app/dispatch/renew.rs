@@ -33,7 +33,7 @@ impl Dispatcher {
     }
 
     async fn login_lease(&self, connection: ConnectionId, user: UserId, token: &str) -> Result<Lease, Error> {
-        let login = self.node.login_of(user, connection).ok_or(Error::Again)?;
+        let login = self.node.login_of(user, connection).ok_or(Error::Retry)?;
         match self.auth.check_access(token).await {
             Ok(access) if access.identity.login == login => Ok(access.lease),
             // Signing that login out would not close this connection.
@@ -44,18 +44,19 @@ impl Dispatcher {
     }
 
     async fn jwt_lease(&self, user: UserId, login: LoginId, token: &str) -> Result<Lease, Error> {
-        let (vouched, tenant) = self.jwt_issuers.identify(token).await?;
+        let (authenticated, tenant) = self.jwt_issuers.identify(token).await?;
         let workspace = match tenant {
             Some(name) => Some(self.tenants.find(&name).await.map_err(|error| Error::Refused(error.code, error.detail))?),
             None => None,
         };
-        let linked = LinkedIdentity { issuer: issuer_in(workspace, &vouched.user.issuer), subject: vouched.user.subject.clone() };
+        let linked =
+            LinkedIdentity { issuer: issuer_in(workspace, &authenticated.user.issuer), subject: authenticated.user.subject.clone() };
         let owner = self.auth.external_user(&linked.issuer, &linked.subject).await?;
         if owner.is_none_or(|owner| owner.id != user) {
             return Err(Error::Forbidden("field `token`: it belongs to another user than the connection"));
         }
         self.auth.check_can_sign_in(user, &linked).await?;
-        self.auth.lease_for_jwt(user, login, vouched.expires_at_s()).await
+        self.auth.lease_for_jwt(user, login, authenticated.expires_at_s()).await
     }
 }
 

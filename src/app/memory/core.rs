@@ -13,7 +13,7 @@ pub struct Thresholds {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
     #[default]
-    Calm,
+    Normal,
     NoSockets,
     ShedPresence,
     ShedHistory,
@@ -46,13 +46,13 @@ pub struct Core {
 
 impl Core {
     pub fn new(thresholds: Thresholds) -> Self {
-        Self { thresholds, level: Level::Calm, grace_samples: 0 }
+        Self { thresholds, level: Level::Normal, grace_samples: 0 }
     }
 
     /// Like `update`, but below the hard threshold it first gives shrinking caches a few samples to free memory.
     pub(super) fn update_shrinking(&mut self, used_bytes: u64, is_shrinking: bool) -> Measures {
         let soft_range = self.threshold_bytes(Level::NoSockets, 0)..self.threshold_bytes(Level::ShedPresence, 0);
-        if is_shrinking && self.level == Level::Calm && soft_range.contains(&used_bytes) && self.grace_samples < GRACE_SAMPLES {
+        if is_shrinking && self.level == Level::Normal && soft_range.contains(&used_bytes) && self.grace_samples < GRACE_SAMPLES {
             self.grace_samples += 1;
             return Measures::default();
         }
@@ -77,7 +77,7 @@ impl Core {
         let hard = u64::from(self.thresholds.hard_percent);
         let third = 100u64.saturating_sub(hard) / 3;
         let percent = match level {
-            Level::Calm => 0,
+            Level::Normal => 0,
             Level::NoSockets => soft,
             Level::ShedPresence => hard,
             Level::ShedHistory => hard + third,
@@ -93,7 +93,7 @@ impl Level {
         (self as u8).saturating_sub(Level::NoSockets as u8)
     }
     pub fn accepts_sockets(self) -> bool {
-        self == Level::Calm
+        self == Level::Normal
     }
 }
 
@@ -113,7 +113,7 @@ mod tests {
     #[test]
     fn thresholds_shed_the_least_important_work_first() {
         check(&[
-            (69, Level::Calm),
+            (69, Level::Normal),
             (70, Level::NoSockets),
             (84, Level::NoSockets),
             (85, Level::ShedPresence),
@@ -127,8 +127,8 @@ mod tests {
 
     #[test]
     fn measure_ends_only_well_below_its_threshold() {
-        check(&[(71, Level::NoSockets), (69, Level::NoSockets), (65, Level::NoSockets), (64, Level::Calm), (69, Level::Calm)]);
-        check(&[(96, Level::ShedSends), (91, Level::ShedSends), (89, Level::ShedHistory), (80, Level::ShedPresence), (10, Level::Calm)]);
+        check(&[(71, Level::NoSockets), (69, Level::NoSockets), (65, Level::NoSockets), (64, Level::Normal), (69, Level::Normal)]);
+        check(&[(96, Level::ShedSends), (91, Level::ShedSends), (89, Level::ShedHistory), (80, Level::ShedPresence), (10, Level::Normal)]);
     }
 
     #[test]
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn sudden_rise_takes_effect_immediately() {
-        check(&[(10, Level::Calm), (99, Level::ShedSends), (10, Level::Calm)]);
+        check(&[(10, Level::Normal), (99, Level::ShedSends), (10, Level::Normal)]);
     }
 
     #[test]

@@ -62,7 +62,7 @@ impl Memory {
             ),
         ];
         metrics[1].set(limit_bytes as f64);
-        let state = Mutex::new(State { core: Core::new(thresholds), used_bytes: 0, level: Level::Calm });
+        let state = Mutex::new(State { core: Core::new(thresholds), used_bytes: 0, level: Level::Normal });
         let used_ratio = gauge!("hubbub_queue_used_ratio", "queue" => "memory");
         Self(Arc::new(Inner { thresholds, budget: Budget::new(thresholds), state, metrics, used_ratio }))
     }
@@ -90,7 +90,7 @@ impl Memory {
     pub fn check(&self) -> Result<(), String> {
         let state = self.0.state.lock();
         let consequence = match state.level {
-            Level::Calm => return Ok(()),
+            Level::Normal => return Ok(()),
             Level::NoSockets => "rejecting new connections",
             Level::ShedPresence => "rejecting new connections, closing slow ones and shedding presence",
             Level::ShedHistory => "rejecting new connections, closing slow ones and shedding presence and history",

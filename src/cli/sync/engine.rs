@@ -74,7 +74,7 @@ impl Engine {
             }
         }
         let skipped = pass.local.skipped.iter().map(|(path, kind)| format!("skipped {path}: it is {kind}"));
-        self.report.warn(pass.failures.iter().map(|(path, why)| format!("cannot sync {path}: {why}")).chain(skipped).collect());
+        self.report.warn(pass.failures.iter().map(|(path, reason)| format!("cannot sync {path}: {reason}")).chain(skipped).collect());
         if pass.failures.is_empty() && !pass.needs_another {
             self.report.in_sync(self.state.files.len());
         }

@@ -34,47 +34,47 @@ fn value(text: &'static str) -> Bytes {
 pub async fn a_ticket_is_consumed_once(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
     assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Unknown));
-    ephemeral.leave(key(1), value("for ada"), LONG).await.unwrap();
-    ephemeral.leave(key(2), value(""), LONG).await.unwrap();
-    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Yours(value("for ada"))));
-    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Gone));
-    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Gone));
-    assert_eq!(ephemeral.take(key(2)).await, Ok(Taken::Yours(value(""))), "other keys are unaffected");
+    ephemeral.put_single_use(key(1), value("for ada"), LONG).await.unwrap();
+    ephemeral.put_single_use(key(2), value(""), LONG).await.unwrap();
+    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Consumed(value("for ada"))));
+    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::AlreadyConsumed));
+    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::AlreadyConsumed));
+    assert_eq!(ephemeral.take(key(2)).await, Ok(Taken::Consumed(value(""))), "other keys are unaffected");
 }
 
 pub async fn one_of_many_concurrent_takes_gets_the_ticket(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
     for number in 0..20 {
-        ephemeral.leave(key(number), value("it"), LONG).await.unwrap();
+        ephemeral.put_single_use(key(number), value("it"), LONG).await.unwrap();
         let taken = join_all((0..16).map(|_| ephemeral.take(key(number)))).await;
-        assert_eq!(taken.iter().filter(|taken| **taken == Ok(Taken::Yours(value("it")))).count(), 1, "{taken:?}");
+        assert_eq!(taken.iter().filter(|taken| **taken == Ok(Taken::Consumed(value("it")))).count(), 1, "{taken:?}");
     }
 }
 
 pub async fn storing_a_ticket_again_replaces_it(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
     for text in ["one", "two"] {
-        ephemeral.leave(key(1), value("lost"), LONG).await.unwrap();
-        ephemeral.leave(key(1), value(text), LONG).await.unwrap();
-        assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Yours(value(text))));
+        ephemeral.put_single_use(key(1), value("lost"), LONG).await.unwrap();
+        ephemeral.put_single_use(key(1), value(text), LONG).await.unwrap();
+        assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Consumed(value(text))));
     }
 }
 
 pub async fn an_expired_ticket_is_unknown(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
-    ephemeral.leave(key(1), value("short"), SHORT).await.unwrap();
-    ephemeral.leave(key(2), value("long"), LONG).await.unwrap();
+    ephemeral.put_single_use(key(1), value("short"), SHORT).await.unwrap();
+    ephemeral.put_single_use(key(2), value("long"), LONG).await.unwrap();
     subject.pass(SHORT).await;
     assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Unknown));
-    assert_eq!(ephemeral.take(key(2)).await, Ok(Taken::Yours(value("long"))));
+    assert_eq!(ephemeral.take(key(2)).await, Ok(Taken::Consumed(value("long"))));
 }
 
 pub async fn an_oversized_value_is_rejected(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
     let bytes = |count| Bytes::from(vec![0xff; count]);
-    assert!(matches!(ephemeral.leave(key(1), bytes(VALUE_BYTES_MAX + 1), LONG).await, Err(Error::Unusable(_))));
-    ephemeral.leave(key(1), bytes(VALUE_BYTES_MAX), LONG).await.unwrap();
-    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Yours(bytes(VALUE_BYTES_MAX))));
+    assert!(matches!(ephemeral.put_single_use(key(1), bytes(VALUE_BYTES_MAX + 1), LONG).await, Err(Error::Unusable(_))));
+    ephemeral.put_single_use(key(1), bytes(VALUE_BYTES_MAX), LONG).await.unwrap();
+    assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Consumed(bytes(VALUE_BYTES_MAX))));
 }
 
 pub async fn attempts_beyond_the_burst_are_rejected(subject: impl Subject) {
@@ -117,29 +117,29 @@ pub async fn a_refunded_attempt_costs_nothing(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
     for _ in 0..10 {
         assert_eq!(ephemeral.count(STRICT, key(1)).await, Ok(Ok(())));
-        ephemeral.give_back(STRICT, key(1)).await.unwrap();
+        ephemeral.refund(STRICT, key(1)).await.unwrap();
     }
-    ephemeral.give_back(STRICT, key(1)).await.unwrap();
+    ephemeral.refund(STRICT, key(1)).await.unwrap();
     let counted = join_all((0..5).map(|_| ephemeral.count(STRICT, key(1)))).await;
     assert_eq!(counted.iter().filter(|counted| **counted == Ok(Ok(()))).count(), 3, "refunds never exceed the burst");
 }
 
 pub async fn a_cached_value_is_readable_until_it_expires(subject: impl Subject) {
     let ephemeral = subject.ephemeral();
-    assert_eq!(ephemeral.recall(key(1)).await, Ok(None));
+    assert_eq!(ephemeral.cache_get(key(1)).await, Ok(None));
     for text in ["one", "two"] {
-        ephemeral.remember(key(1), value(text), LONG).await.unwrap();
-        ephemeral.remember(key(2), value(text), SHORT).await.unwrap();
+        ephemeral.cache_put(key(1), value(text), LONG).await.unwrap();
+        ephemeral.cache_put(key(2), value(text), SHORT).await.unwrap();
         for _ in 0..2 {
-            assert_eq!(ephemeral.recall(key(1)).await, Ok(Some(value(text))));
+            assert_eq!(ephemeral.cache_get(key(1)).await, Ok(Some(value(text))));
         }
     }
     assert_eq!(ephemeral.take(key(1)).await, Ok(Taken::Unknown), "cached values and single-use values are separate");
     subject.pass(SHORT).await;
-    assert_eq!(ephemeral.recall(key(2)).await, Ok(None));
-    assert!(matches!(ephemeral.remember(key(3), vec![0; CACHED_BYTES_MAX + 1].into(), LONG).await, Err(Error::Unusable(_))));
-    ephemeral.remember(key(3), vec![0; CACHED_BYTES_MAX].into(), LONG).await.unwrap();
-    assert_eq!(ephemeral.recall(key(3)).await.unwrap().unwrap().len(), CACHED_BYTES_MAX);
+    assert_eq!(ephemeral.cache_get(key(2)).await, Ok(None));
+    assert!(matches!(ephemeral.cache_put(key(3), vec![0; CACHED_BYTES_MAX + 1].into(), LONG).await, Err(Error::Unusable(_))));
+    ephemeral.cache_put(key(3), vec![0; CACHED_BYTES_MAX].into(), LONG).await.unwrap();
+    assert_eq!(ephemeral.cache_get(key(3)).await.unwrap().unwrap().len(), CACHED_BYTES_MAX);
 }
 
 #[macro_export]

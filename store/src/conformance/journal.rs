@@ -56,7 +56,7 @@ fn texts(blocks: &[StoredBlock]) -> Vec<(u64, String)> {
     blocks.iter().map(|block| (block.number, String::from_utf8_lossy(&block.block).into_owned())).collect()
 }
 
-pub async fn a_virgin_slot_is_fenced_at_head_zero(subject: impl Subject) {
+pub async fn new_slot_is_fenced_at_head_zero(subject: impl Subject) {
     assert_eq!(fence(&*subject.store(), 5).await, Fenced::Ok { head: 0 });
     assert_eq!(read_all(&*subject.store(), SLOT).await, []);
 }
@@ -112,7 +112,7 @@ pub async fn an_append_beyond_the_head_is_refused(subject: impl Subject) {
     assert_eq!(try_append(&*store, 5, 2, 9).await, moved(5, 1, Some(1)));
 }
 
-pub async fn an_identical_repeat_is_told_that_it_landed(subject: impl Subject) {
+pub async fn identical_retry_reports_applied(subject: impl Subject) {
     let store = subject.store();
     fill(&*store, 5, 1).await;
     for _ in 0..3 {
@@ -121,7 +121,7 @@ pub async fn an_identical_repeat_is_told_that_it_landed(subject: impl Subject) {
     assert_eq!(read_all(&*store, SLOT).await.len(), 1);
 }
 
-pub async fn an_identical_repeat_after_a_takeover_is_told_that_it_landed(subject: impl Subject) {
+pub async fn identical_retry_after_takeover_reports_applied(subject: impl Subject) {
     let store = subject.store();
     fill(&*store, 5, 1).await;
     fence(&*store, 8).await;
@@ -134,7 +134,7 @@ pub async fn a_batch_is_not_taken_twice_in_a_row(subject: impl Subject) {
     assert_eq!(try_append(&*store, 5, 1, 1).await, moved(5, 1, Some(1)));
 }
 
-pub async fn an_unknown_append_repeated_identically_lands_once(subject: impl Subject) {
+pub async fn retried_unknown_append_is_applied_once(subject: impl Subject) {
     let store = subject.store();
     assert_eq!(fence(&*store, 5).await, Fenced::Ok { head: 0 });
     for head in 0..50 {
@@ -202,7 +202,7 @@ async fn compete(store: impl AsRef<dyn Journal>, owner: u64) -> Outcomes {
     outcomes
 }
 
-pub async fn two_owners_in_a_duel_lose_and_double_nothing(subject: impl Subject) {
+pub async fn competing_owners_lose_and_duplicate_nothing(subject: impl Subject) {
     let owner = |owner| {
         let store: std::sync::Arc<dyn Journal> = subject.store();
         tokio::spawn(compete(store, owner))
@@ -226,7 +226,7 @@ pub async fn two_owners_in_a_duel_lose_and_double_nothing(subject: impl Subject)
     }
 }
 
-pub async fn slots_are_apart(subject: impl Subject) {
+pub async fn slots_are_independent(subject: impl Subject) {
     let store = subject.store();
     fill(&*store, 5, 2).await;
     for other in [SlotId(0), SlotId(6), SlotId(8), SlotId(SLOT.0 + 256)] {
@@ -303,7 +303,7 @@ pub async fn trim_drops_whole_sealed_segments_only(mut subject: impl Subject) {
     assert_eq!(fence(&*subject.store(), 6).await, Fenced::Ok { head: HEAD });
 }
 
-pub async fn a_slot_trimmed_to_its_head_goes_on_from_there(mut subject: impl Subject) {
+pub async fn slot_trimmed_to_its_head_continues_from_it(mut subject: impl Subject) {
     const HEAD: u64 = SEGMENT_BLOCKS_MAX;
     fill(&*subject.store(), 5, HEAD).await;
     subject.store().trim(SLOT, HEAD).await.unwrap();

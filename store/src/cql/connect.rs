@@ -28,7 +28,7 @@ pub struct CqlConfig {
     /// A PEM file of trusted CA certificates. `None` disables TLS.
     pub authority: Option<PathBuf>,
     /// The timeout for a read or a plain write.
-    pub within: Duration,
+    pub timeout: Duration,
     /// Allows database settings that can lose acknowledged messages.
     pub accepts_data_loss: bool,
 }
@@ -42,7 +42,7 @@ impl CqlConfig {
             user: String::new(),
             password: String::new(),
             authority: None,
-            within: Duration::from_secs(5),
+            timeout: Duration::from_secs(5),
             accepts_data_loss: false,
         }
     }
@@ -96,26 +96,26 @@ pub async fn open_session(config: &CqlConfig) -> Result<Session, Error> {
 }
 
 /// `why` is the driver's message, which nests several reasons.
-fn connect_error_message(points: &str, why: &str) -> String {
-    let (context, why) = why.rsplit_once("reason: ").or(why.rsplit_once("failed with: ")).unwrap_or(("", why));
-    if why.contains("certificate") {
-        return format!("cannot verify the database at {points} ({why}); check cql.tls_ca and the host names in cql.contact_points");
+fn connect_error_message(points: &str, reason: &str) -> String {
+    let (context, reason) = reason.rsplit_once("reason: ").or(reason.rsplit_once("failed with: ")).unwrap_or(("", reason));
+    if reason.contains("certificate") {
+        return format!("cannot verify the database at {points} ({reason}); check cql.tls_ca and the host names in cql.contact_points");
     }
     // OPTIONS is the first request on a connection, and every CQL server understands it.
     if context.contains("Request: OPTIONS") {
-        return format!("{points} is not a CQL endpoint ({why}); set cql.contact_points to the client port (9042 by default)");
+        return format!("{points} is not a CQL endpoint ({reason}); set cql.contact_points to the client port (9042 by default)");
     }
-    format!("cannot connect to the database at {points} ({why}); start it or correct cql.contact_points")
+    format!("cannot connect to the database at {points} ({reason}); start it or correct cql.contact_points")
 }
 
 /// The profile for reads and plain writes, which the driver may retry on another node.
 pub fn plain_profile(config: &CqlConfig) -> ExecutionProfileHandle {
-    profile(config, config.within, Arc::new(DefaultRetryPolicy::new()))
+    profile(config, config.timeout, Arc::new(DefaultRetryPolicy::new()))
 }
 
 /// The profile for conditional statements, which the driver must not retry.
 pub fn conditional_profile(config: &CqlConfig) -> ExecutionProfileHandle {
-    profile(config, config.within.max(CONDITIONAL_TIMEOUT), Arc::new(FallthroughRetryPolicy))
+    profile(config, config.timeout.max(CONDITIONAL_TIMEOUT), Arc::new(FallthroughRetryPolicy))
 }
 
 fn profile(config: &CqlConfig, timeout: Duration, retry: Arc<dyn RetryPolicy>) -> ExecutionProfileHandle {

@@ -31,7 +31,7 @@ pub fn verify_deep(config: &CqlConfig, progress: fn(&CheckResult)) -> Result<Vec
     let factor = factors.iter().find(|(name, _)| *name == config.data_center).or(factors.first()).map_or(1, |(_, factor)| *factor);
     let model = config.keyspace.clone();
     let keyspace = format!("hubbub_verify_{:016x}", rand::random::<u64>());
-    let scratch = CqlConfig { keyspace: keyspace.clone(), within: CALL_TIMEOUT, ..config };
+    let scratch = CqlConfig { keyspace: keyspace.clone(), timeout: CALL_TIMEOUT, ..config };
     let results = runtime.block_on(create(&session, &scratch, factor, &model)).map(|store| {
         let mut runner = Runner { runtime: &runtime, config: scratch.clone(), store: Arc::new(store), progress, results: Vec::new() };
         crate::conformance!(@all run runner);

@@ -55,7 +55,7 @@ impl Link {
     /// Notes a statement's result, which saves pings and keeps a busy database from looking silent.
     pub fn observe<T>(&self, result: &Result<T, ExecutionError>) {
         if is_answer(result) {
-            self.shared.heard();
+            self.shared.on_response();
         }
     }
 
@@ -74,7 +74,7 @@ impl Drop for Link {
 }
 
 impl Shared {
-    fn heard(&self) {
+    fn on_response(&self) {
         self.silent_ticks.store(0, Ordering::Relaxed);
     }
 
@@ -87,7 +87,7 @@ impl Shared {
                 biased;
                 Some(is_answered) = pings.next() => {
                     if is_answered {
-                        self.heard();
+                        self.on_response();
                     }
                 }
                 _ = ticks.tick() => {
@@ -133,7 +133,7 @@ impl Shared {
                 && !self.is_connected()
             {
                 self.session.store(session);
-                self.heard();
+                self.on_response();
             }
         }
     }

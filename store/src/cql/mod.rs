@@ -166,7 +166,7 @@ impl Cql {
 
     /// Returns an error message if the database failed the last conditional write that it answered.
     pub fn check_writes(&self) -> Result<(), String> {
-        self.write_failure.lock().as_ref().map_or(Ok(()), |why| Err(format!("the database failed the last write: {why}")))
+        self.write_failure.lock().as_ref().map_or(Ok(()), |reason| Err(format!("the database failed the last write: {reason}")))
     }
 
     /// Errors: the database's settings can lose acknowledged messages. The message names those to change.

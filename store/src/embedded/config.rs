@@ -43,12 +43,12 @@ impl Default for EmbeddedConfig {
             ballast_bytes: 64 << 20,
             disk_interval: Duration::from_millis(100),
             free_bytes: Box::new(disk::free_bytes),
-            on_fatal: Box::new(|why| {
+            on_fatal: Box::new(|reason| {
                 // The log writes an event of this name before it returns.
-                tracing::error!(name: "fatal", "{why}");
+                tracing::error!(name: "fatal", "{reason}");
                 // Without a log subscriber the reason goes to stderr, so that the process never exits silently.
                 if !tracing::dispatcher::has_been_set() {
-                    eprintln!("{why}");
+                    eprintln!("{reason}");
                 }
                 std::process::abort();
             }),

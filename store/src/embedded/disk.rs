@@ -75,7 +75,7 @@ pub enum SpaceStatus {
     /// Writes that add content are rejected.
     Finishing,
     /// No writes are accepted.
-    Shut,
+    Closed,
 }
 
 pub struct Disk {
@@ -132,7 +132,7 @@ impl Disk {
         if before != self.status {
             tracing::warn!(free_bytes = self.free, reserve_bytes = self.space.reserve_bytes, room = ?self.status, "disk space status changed");
             self.space.is_read_only.store(self.status > SpaceStatus::Open, Ordering::Relaxed);
-            self.space.is_full.store(self.status == SpaceStatus::Shut, Ordering::Relaxed);
+            self.space.is_full.store(self.status == SpaceStatus::Closed, Ordering::Relaxed);
             self.metrics.read_only.set(f64::from(u8::from(self.status > SpaceStatus::Open)));
         }
         self.status
@@ -170,7 +170,7 @@ impl Disk {
         } else if free >= self.space.reserve_bytes / 2 {
             SpaceStatus::Finishing
         } else {
-            SpaceStatus::Shut
+            SpaceStatus::Closed
         }
     }
 
@@ -196,7 +196,7 @@ impl Disk {
         self.check_free(now);
         // Deleting the ballast never reopens the store by itself: that space is only for finishing accepted work.
         self.status =
-            if status == SpaceStatus::Shut && self.free >= self.space.reserve_bytes / 2 { SpaceStatus::Finishing } else { status };
+            if status == SpaceStatus::Closed && self.free >= self.space.reserve_bytes / 2 { SpaceStatus::Finishing } else { status };
     }
 
     fn create_ballast(&mut self) {

@@ -110,7 +110,7 @@ impl Tables {
             scope.spawn(open).join()
         });
         let damaged =
-            |why: String| Error::Corrupt(format!("cannot read the database in {} ({why}); restore the last backup", path.display()));
+            |reason: String| Error::Corrupt(format!("cannot read the database in {} ({reason}); restore the last backup", path.display()));
         match opened {
             Ok(Ok(tables)) => Ok(tables),
             Ok(Err(error)) => Err(damaged(describe_error(&error))),

@@ -91,8 +91,8 @@ pub fn find_torn_tail(database: &Path) -> Result<Option<TornTail>, Error> {
     Ok(scan.is_torn.then_some(TornTail { file: active, start: scan.end, last_group }))
 }
 
-fn damaged(path: &Path, why: String) -> Error {
-    Error::Corrupt(format!("the log file {} is damaged: {why}; restore the last backup", path.display()))
+fn damaged(path: &Path, reason: String) -> Error {
+    Error::Corrupt(format!("the log file {} is damaged: {reason}; restore the last backup", path.display()))
 }
 
 /// Deletes the copies that [`check`] saves. The caller must have opened the store, which proves that they hold no lost write.

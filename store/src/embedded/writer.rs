@@ -170,7 +170,7 @@ impl Writer {
         if space_status == SpaceStatus::Open {
             self.disk.record_write(journals.limit_log(appends, urgent_bytes)?);
         }
-        if space_status == SpaceStatus::Shut { Ok(()) } else { journals.release_log() }
+        if space_status == SpaceStatus::Closed { Ok(()) } else { journals.release_log() }
     }
 
     fn write_log(&mut self, journals: &mut State) -> Result<(), Error> {

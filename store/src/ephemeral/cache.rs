@@ -30,7 +30,7 @@ impl Cache {
 
     pub async fn get(&self, name: &[u8]) -> Option<Bytes> {
         let key = name_digest(name);
-        let mut sealed = Vec::from(self.ephemeral.recall(key).await.ok()??);
+        let mut sealed = Vec::from(self.ephemeral.cache_get(key).await.ok()??);
         let (nonce, text) = sealed.split_at_mut_checked(NONCE_LEN)?;
         let nonce = Nonce::try_assume_unique_for_key(nonce).ok()?;
         let length = self.key.open_in_place(nonce, Aad::from(key), text).ok()?.len();
@@ -45,7 +45,7 @@ impl Cache {
         let sealed = [nonce.as_ref().as_slice(), &text].concat();
         if sealed.len() <= CACHED_BYTES_MAX {
             // A failed write only causes a later cache miss.
-            let _ = self.ephemeral.remember(key, sealed.into(), TTL).await;
+            let _ = self.ephemeral.cache_put(key, sealed.into(), TTL).await;
         }
     }
 }
@@ -75,10 +75,10 @@ mod tests {
         assert_eq!(other.get(b"a room at 8").await.unwrap(), "");
         assert_eq!(other.get(b"a room at 9").await, None);
         assert_eq!(Cache::new(backend.clone(), &[2; 32]).get(b"a room at 7").await, None, "a different secret cannot read the entry");
-        let stored = backend.recall(name_digest(b"a room at 7")).await.unwrap().unwrap();
+        let stored = backend.cache_get(name_digest(b"a room at 7")).await.unwrap().unwrap();
         assert!(!stored.windows(5).any(|part| part == b"hello"));
         for forged in [stored.clone(), stored.slice(1..), Bytes::new()] {
-            backend.remember(name_digest(b"a room at 8"), forged, TTL).await.unwrap();
+            backend.cache_put(name_digest(b"a room at 8"), forged, TTL).await.unwrap();
             assert_eq!(other.get(b"a room at 8").await, None);
         }
     }

@@ -65,12 +65,12 @@ impl FallbackEphemeral {
     pub async fn probe(&self) {
         let outcome = self.make_each_call().await;
         let current = outcome.err().map(|error| match error {
-            Error::Unknown(why) | Error::ReadOnly(why) => why,
+            Error::Unknown(reason) | Error::ReadOnly(reason) => reason,
             other => other.to_string(),
         });
         let previous = std::mem::replace(&mut *self.last_error.lock(), current.clone());
         match (previous, current) {
-            (None, Some(why)) => tracing::warn!("{why}. Until it recovers, rate limits and tickets are local to each node"),
+            (None, Some(reason)) => tracing::warn!("{reason}. Until it recovers, rate limits and tickets are local to each node"),
             (Some(_), None) => tracing::info!("Redis is available again"),
             _ => {}
         }
@@ -81,7 +81,7 @@ impl FallbackEphemeral {
         let key = Digest::default();
         let sent_at = Instant::now();
         let in_time = async {
-            self.shared.leave(key, Bytes::new(), SCRATCH_TTL).await?;
+            self.shared.put_single_use(key, Bytes::new(), SCRATCH_TTL).await?;
             // A response that would be too late for users counts as a failure.
             if sent_at.elapsed() > CALL_TIMEOUT { Err(timeout_error()) } else { Ok(()) }
         };
@@ -91,9 +91,9 @@ impl FallbackEphemeral {
             self.call_with_timeout(PROBE_INTERVAL, self.shared.take(key)).await?;
         }
         let _verdict = self.call_with_timeout(PROBE_INTERVAL, self.shared.count(SCRATCH_BUDGET, key)).await?;
-        self.call_with_timeout(PROBE_INTERVAL, self.shared.give_back(SCRATCH_BUDGET, key)).await?;
-        self.call_with_timeout(PROBE_INTERVAL, self.shared.remember(key, Bytes::new(), SCRATCH_TTL)).await?;
-        self.call_with_timeout(PROBE_INTERVAL, self.shared.recall(key)).await.map(drop)
+        self.call_with_timeout(PROBE_INTERVAL, self.shared.refund(SCRATCH_BUDGET, key)).await?;
+        self.call_with_timeout(PROBE_INTERVAL, self.shared.cache_put(key, Bytes::new(), SCRATCH_TTL)).await?;
+        self.call_with_timeout(PROBE_INTERVAL, self.shared.cache_get(key)).await.map(drop)
     }
 
     /// Returns the error message of the last probe, if it failed.
@@ -136,10 +136,10 @@ fn timeout_error() -> Error {
 }
 
 impl Ephemeral for FallbackEphemeral {
-    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+    fn put_single_use(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
-            let local = self.local.leave(key, value.clone(), ttl).await;
-            let shared = self.call(self.shared.leave(key, value, ttl)).await;
+            let local = self.local.put_single_use(key, value.clone(), ttl).await;
+            let shared = self.call(self.shared.put_single_use(key, value, ttl)).await;
             shared.or(local)
         })
     }
@@ -166,34 +166,34 @@ impl Ephemeral for FallbackEphemeral {
             }
             let shared = self.call(self.shared.count(budget, key)).await.unwrap_or(Ok(()));
             if shared.is_err() {
-                self.local.give_back(budget, key).await?;
+                self.local.refund(budget, key).await?;
             }
             Ok(shared)
         })
     }
 
-    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+    fn refund(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
-            self.local.give_back(budget, key).await?;
+            self.local.refund(budget, key).await?;
             // If the refund is lost, the attempt counts until its interval ends.
-            let _ = self.call(self.shared.give_back(budget, key)).await;
+            let _ = self.call(self.shared.refund(budget, key)).await;
             Ok(())
         })
     }
 
     /// Uses local memory only while the shared store fails, because this node has closer caches for its own results.
-    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+    fn cache_put(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
-            match self.call(self.shared.remember(key, value.clone(), ttl)).await {
-                Err(_) => self.local.remember(key, value, ttl).await,
+            match self.call(self.shared.cache_put(key, value.clone(), ttl)).await {
+                Err(_) => self.local.cache_put(key, value, ttl).await,
                 done => done,
             }
         })
     }
-    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
+    fn cache_get(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
         Box::pin(async move {
-            match self.call(self.shared.recall(key)).await {
-                Err(_) => self.local.recall(key).await,
+            match self.call(self.shared.cache_get(key)).await {
+                Err(_) => self.local.cache_get(key).await,
                 cached => cached,
             }
         })

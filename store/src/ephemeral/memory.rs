@@ -83,14 +83,14 @@ impl Tickets {
 
     fn take(&mut self, key: &Digest) -> Taken {
         match self.entries.get_mut(key) {
-            Some((_, value)) => value.take().map_or(Taken::Gone, Taken::Yours),
+            Some((_, value)) => value.take().map_or(Taken::AlreadyConsumed, Taken::Consumed),
             None => Taken::Unknown,
         }
     }
 }
 
 impl Ephemeral for Memory {
-    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+    fn put_single_use(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         let now = (self.clock)();
         let mut tickets = self.tickets.lock();
         tickets.remove_expired(now);
@@ -113,12 +113,12 @@ impl Ephemeral for Memory {
         Box::pin(std::future::ready(Ok(counted)))
     }
 
-    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+    fn refund(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
         self.with_throttle(budget, |throttle, _| throttle.refund(&key));
         Box::pin(std::future::ready(Ok(())))
     }
 
-    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+    fn cache_put(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         let fits = value.len() <= CACHED_BYTES_MAX;
         if fits {
             self.cache.lock().insert(key, value, (self.clock)() + ttl.as_millis() as u64);
@@ -126,7 +126,7 @@ impl Ephemeral for Memory {
         Box::pin(std::future::ready(if fits { Ok(()) } else { Err(too_large(CACHED_BYTES_MAX)) }))
     }
 
-    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
+    fn cache_get(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
         let cached = self.cache.lock().get(key, (self.clock)());
         Box::pin(std::future::ready(Ok(cached)))
     }
@@ -150,7 +150,7 @@ mod tests {
         let leave = |number: usize| {
             let mut key = Digest::default();
             key[..8].copy_from_slice(&number.to_le_bytes());
-            memory.leave(key, Bytes::new(), Duration::from_secs(30))
+            memory.put_single_use(key, Bytes::new(), Duration::from_secs(30))
         };
         for number in 0..TICKETS_MAX {
             leave(number).await.unwrap();

@@ -34,30 +34,30 @@ pub const CACHED_BYTES_MAX: usize = 1 << 20;
 /// Every call may fail with `ReadOnly` while the backend is full, or with `Unknown` if it does not respond.
 pub trait Ephemeral: Send + Sync + 'static {
     /// Stores a single-use value for `ttl`, for the first caller of `take`. Replaces any previous value under the key.
-    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>>;
+    fn put_single_use(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>>;
 
-    /// Consumes a value that `leave` stored.
+    /// Consumes a value that `put_single_use` stored.
     fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>>;
 
     /// Counts an attempt by `key`. `Ok(Err(ms))` rejects it without counting it: the next attempt is allowed in `ms` milliseconds.
     fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>>;
 
     /// Refunds one attempt that turned out to be legitimate.
-    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>>;
+    fn refund(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>>;
 
     /// Caches a value for at most `ttl`. It can be read any number of times.
-    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>>;
+    fn cache_put(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>>;
 
     /// Returns a cached value, or `None` if it never existed, expired or was evicted.
-    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>>;
+    fn cache_get(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>>;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Taken {
     /// This call consumed the value.
-    Yours(Bytes),
+    Consumed(Bytes),
     /// An earlier call consumed the value.
-    Gone,
+    AlreadyConsumed,
     /// The value never existed, expired or was lost.
     Unknown,
 }

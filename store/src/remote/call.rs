@@ -246,9 +246,9 @@ impl From<Expected> for Expect {
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {
-            Error::Unknown(why) | Error::Unusable(why) => Self::Unknown { why },
-            Error::ReadOnly(why) => Self::ReadOnly { why },
-            Error::Corrupt(why) => Self::Corrupt { why },
+            Error::Unknown(reason) | Error::Unusable(reason) => Self::Unknown { why: reason },
+            Error::ReadOnly(reason) => Self::ReadOnly { why: reason },
+            Error::Corrupt(reason) => Self::Corrupt { why: reason },
             Error::MissingBlock { slot, block } => Self::MissingBlock { slot, block },
         }
     }
@@ -257,9 +257,9 @@ impl From<Error> for Failure {
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
         match failure {
-            Failure::Unknown { why } => Self::Unknown(why),
-            Failure::ReadOnly { why } => Self::ReadOnly(why),
-            Failure::Corrupt { why } => Self::Corrupt(why),
+            Failure::Unknown { reason } => Self::Unknown(reason),
+            Failure::ReadOnly { reason } => Self::ReadOnly(reason),
+            Failure::Corrupt { reason } => Self::Corrupt(reason),
             Failure::MissingBlock { slot, block } => Self::MissingBlock { slot, block },
         }
     }

@@ -31,10 +31,10 @@ pub struct RemoteConfig {
     /// A PEM file of trusted CA certificates. Required unless the address is a loopback address.
     pub authority: Option<PathBuf>,
     /// The timeout for urgent calls. `plain_within` is the timeout for plain writes.
-    pub within: Duration,
-    pub plain_within: Duration,
+    pub timeout: Duration,
+    pub plain_timeout: Duration,
     /// How long `Remote::open` waits for the store process.
-    pub open_within: Duration,
+    pub open_timeout: Duration,
     pub limits: Limits,
 }
 
@@ -44,9 +44,9 @@ impl RemoteConfig {
             address: address.into(),
             secret,
             authority: None,
-            within: Duration::from_secs(5),
-            plain_within: Duration::from_secs(15),
-            open_within: Duration::from_secs(10),
+            timeout: Duration::from_secs(5),
+            plain_timeout: Duration::from_secs(15),
+            open_timeout: Duration::from_secs(10),
             limits: Limits::default(),
         }
     }
@@ -64,7 +64,7 @@ pub struct Remote {
 impl Remote {
     /// Waits for the store process and allocates a grant. Errors: it is unreachable, or rejects the handshake.
     pub async fn open(config: RemoteConfig) -> Result<Self, Error> {
-        let RemoteConfig { address, secret, authority, within, plain_within, open_within, limits } = config;
+        let RemoteConfig { address, secret, authority, timeout, plain_timeout, open_timeout, limits } = config;
         let dialer = Dialer::new(&address, authority.as_deref())?;
         let status = watch::Sender::new(Status::Unreachable(String::new()));
         let connection = Arc::new(Connection {
@@ -76,16 +76,16 @@ impl Remote {
             store: Default::default(),
         });
         let task = tokio::spawn(connection.clone().run(dialer, secret));
-        let mut remote = Self { connection, task, urgent_timeout: within, plain_timeout: plain_within, grant: 0 };
-        let opened = tokio::time::timeout(open_within, async {
+        let mut remote = Self { connection, task, urgent_timeout: timeout, plain_timeout, grant: 0 };
+        let opened = tokio::time::timeout(open_timeout, async {
             let above = remote.wait_for_handshake().await?;
             take_grant(&remote, above).await
         });
         remote.grant = opened.await.unwrap_or_else(|_| {
             let last = remote.connection.status.borrow().clone();
-            let why = if let Status::Unreachable(why) = last { why } else { "timed out".into() };
+            let reason = if let Status::Unreachable(reason) = last { reason } else { "timed out".into() };
             Err(Error::Unusable(format!(
-                "cannot connect to the store process at {address} ({why}); start it with `hubbub store serve` or correct store.address"
+                "cannot connect to the store process at {address} ({reason}); start it with `hubbub store serve` or correct store.address"
             )))
         })?;
         Ok(remote)
@@ -97,7 +97,7 @@ impl Remote {
         loop {
             match &*status.borrow_and_update() {
                 Status::Connected(welcome) => return Ok(welcome.grant),
-                Status::Refused(why) => return Err(Error::Unusable((*why).to_owned())),
+                Status::Refused(reason) => return Err(Error::Unusable((*reason).to_owned())),
                 Status::Unreachable(_) => {}
             }
             // This cannot fail, because `self` owns the sender.
@@ -120,8 +120,8 @@ impl Remote {
         match &*self.connection.status.borrow() {
             Status::Connected(_) if is_unresponsive => Err("the store process is unreachable: no response".into()),
             Status::Connected(_) => Ok(()),
-            Status::Unreachable(why) => Err(format!("the store process is unreachable: {why}")),
-            Status::Refused(why) => Err((*why).to_owned()),
+            Status::Unreachable(reason) => Err(format!("the store process is unreachable: {reason}")),
+            Status::Refused(reason) => Err((*reason).to_owned()),
         }
     }
 

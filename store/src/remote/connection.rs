@@ -72,20 +72,20 @@ impl Connection {
             let status = match tokio::time::timeout(HANDSHAKE_TIMEOUT, connect(dialer, secret, self.store.get().copied())).await {
                 Ok(Ok((welcome, decoder, stream))) => {
                     backoff.reset();
-                    let why = self.drive(welcome, decoder, stream).await;
+                    let reason = self.drive(welcome, decoder, stream).await;
                     metrics().lost.increment(1);
-                    tracing::warn!(%why, "connection to the store process lost; reconnecting");
-                    Status::Unreachable(why.to_string())
+                    tracing::warn!(%reason, "connection to the store process lost; reconnecting");
+                    Status::Unreachable(reason.to_string())
                 }
-                Ok(Err(HandshakeError::Refused(why))) => Status::Refused(why),
-                Ok(Err(HandshakeError::Broken(error))) => Status::Unreachable(error.to_string()),
+                Ok(Err(HandshakeError::Refused(reason))) => Status::Refused(reason),
+                Ok(Err(HandshakeError::Io(error))) => Status::Unreachable(error.to_string()),
                 Err(_) => Status::Unreachable("no response".into()),
             };
             self.on_disconnected();
             self.status.send_if_modified(|current| {
                 let is_new = *current != status;
-                if let (true, Status::Refused(why)) = (is_new, &status) {
-                    tracing::warn!("{why}");
+                if let (true, Status::Refused(reason)) = (is_new, &status) {
+                    tracing::warn!("{reason}");
                 }
                 *current = status;
                 is_new
@@ -102,9 +102,9 @@ impl Connection {
         self.status.send_replace(Status::Connected(welcome));
         let (read, write) = tokio::io::split(stream);
         tokio::select! {
-            why = self.read_loop(decoder, read) => why,
-            why = self.write_loop(write) => why,
-            why = self.liveness_loop() => why,
+            reason = self.read_loop(decoder, read) => reason,
+            reason = self.write_loop(write) => reason,
+            reason = self.liveness_loop() => reason,
         }
     }
 

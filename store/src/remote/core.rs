@@ -192,8 +192,8 @@ impl<T> Core<T> {
                 bytes += call_bytes;
                 let resend = call.is_read().then(|| call.clone());
                 self.sent.insert(id, InFlight { call: resend, is_plain, bytes: call_bytes, deadline_ms, waiter: Some(waiter) });
-                let within_ms = u32::try_from(deadline_ms.saturating_sub(now_ms)).unwrap_or(u32::MAX);
-                frames.push(Frame::Ask { id, within_ms, call });
+                let timeout_ms = u32::try_from(deadline_ms.saturating_sub(now_ms)).unwrap_or(u32::MAX);
+                frames.push(Frame::Request { id, within_ms: timeout_ms, call });
             }
         }
     }
@@ -203,15 +203,15 @@ impl<T> Core<T> {
         (self.last_received_ms, self.pinged) = (now_ms, false);
         self.is_unresponsive = false;
         match frame {
-            Frame::Answer { id, answered } => {
-                let Some(sent) = self.sent.remove(&id) else { return Err(FrameError::OutOfPlace("response without a request")) };
+            Frame::Response { id, response } => {
+                let Some(sent) = self.sent.remove(&id) else { return Err(FrameError::Unexpected("response without a request")) };
                 let window = if sent.is_plain { &mut self.plain } else { &mut self.urgent };
                 window.sent_calls -= 1;
                 window.sent_bytes -= sent.bytes;
-                Ok(sent.waiter.map(|waiter| (waiter, Ok(answered))))
+                Ok(sent.waiter.map(|waiter| (waiter, Ok(response))))
             }
             Frame::Pong {} => Ok(None),
-            _ => Err(FrameError::OutOfPlace("frame from the store process")),
+            _ => Err(FrameError::Unexpected("frame from the store process")),
         }
     }
 
@@ -299,10 +299,10 @@ mod tests {
     fn ids(core: &mut Core<&'static str>) -> Vec<u64> {
         let mut frames = Vec::new();
         core.take_frames(0, usize::MAX, |_| true, &mut frames);
-        frames.iter().map(|frame| if let Frame::Ask { id, .. } = frame { *id } else { 0 }).collect()
+        frames.iter().map(|frame| if let Frame::Request { id, .. } = frame { *id } else { 0 }).collect()
     }
     fn response(id: u64) -> Frame {
-        Frame::Answer { id, answered: Response::Applied {} }
+        Frame::Response { id, answered: Response::Applied {} }
     }
 
     #[test]
@@ -393,7 +393,7 @@ mod tests {
         core.enqueue(append(1), 100, "here").unwrap();
         let mut frames = Vec::new();
         core.take_frames(0, usize::MAX, |name| *name == "here", &mut frames);
-        assert!(matches!(frames[..], [Frame::Ask { id: 2, .. }]));
+        assert!(matches!(frames[..], [Frame::Request { id: 2, .. }]));
         assert_eq!(core.waiting_bytes(), 0);
     }
 }

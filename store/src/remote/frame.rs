@@ -30,7 +30,8 @@ impl VersionRange {
 pub enum Frame {
     /// The first frame, sent by the node.
     Hello {
-        speaks: VersionRange,
+        #[serde(rename = "speaks")]
+        versions: VersionRange,
         nonce: Bytes,
     },
     /// The store process proves that it has the secret, and requests the same proof.
@@ -45,18 +46,23 @@ pub enum Frame {
     Welcome(Welcome),
     /// Sent instead of a challenge or a welcome. The connection then closes.
     Refused {
-        why: Refusal,
+        #[serde(rename = "why")]
+        reason: Refusal,
     },
     /// A request. The node stops waiting `within_ms` after its arrival.
-    Ask {
+    #[serde(rename = "ask")]
+    Request {
         id: u64,
-        within_ms: u32,
+        #[serde(rename = "within_ms")]
+        timeout_ms: u32,
         call: Call,
     },
     /// A response. Each request gets one, in any order.
-    Answer {
+    #[serde(rename = "answer")]
+    Response {
         id: u64,
-        answered: Response,
+        #[serde(rename = "answered")]
+        response: Response,
     },
     Ping {},
     Pong {},
@@ -185,13 +191,16 @@ pub struct FoundRow {
 pub enum Failure {
     /// The call may or may not have taken effect.
     Unknown {
-        why: String,
+        #[serde(rename = "why")]
+        reason: String,
     },
     ReadOnly {
-        why: String,
+        #[serde(rename = "why")]
+        reason: String,
     },
     Corrupt {
-        why: String,
+        #[serde(rename = "why")]
+        reason: String,
     },
     MissingBlock {
         slot: u16,

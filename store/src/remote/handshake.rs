@@ -20,7 +20,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
     #[error("connection lost: {0}")]
-    Broken(#[from] io::Error),
+    Io(#[from] io::Error),
     /// A retry cannot succeed until an operator acts. The message is one sentence.
     #[error("{0}")]
     Refused(&'static str),
@@ -58,8 +58,8 @@ pub async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Resu
 /// Continues the node's side of a reconnection. The store process may have restarted on other data, or without its volume.
 pub async fn check_store(stream: &mut impl Stream, decoder: &mut Decoder, expected: Uuid) -> Result<(), HandshakeError> {
     let call = Call::Get { key: StoreIdentity::key_of().into() };
-    write_frame(stream, &Frame::Ask { id: 0, within_ms: 3_000, call }).await?;
-    let Frame::Answer { answered: Response::Row { row }, .. } = read_frame(stream, decoder).await? else {
+    write_frame(stream, &Frame::Request { id: 0, within_ms: 3_000, call }).await?;
+    let Frame::Response { response: Response::Row { row }, .. } = read_frame(stream, decoder).await? else {
         return Err(io::Error::other("cannot read the store's identity").into());
     };
     match row.map(|row| StoreIdentity::decode_row(&row.value)) {
@@ -72,17 +72,17 @@ pub async fn check_store(stream: &mut impl Stream, decoder: &mut Decoder, expect
 
 fn rejection_error(frame: &Frame) -> HandshakeError {
     match frame {
-        Frame::Refused { why: Refusal::Version } => HandshakeError::Refused(
+        Frame::Refused { reason: Refusal::Version } => HandshakeError::Refused(
             "the store process has an incompatible version; upgrade it first if it is older, or else this node; \
              to skip a release, stop all nodes and upgrade them together",
         ),
-        Frame::Refused { why: Refusal::Secret } => {
+        Frame::Refused { reason: Refusal::Secret } => {
             HandshakeError::Refused("the store process rejected the secret; set store.secret_file to the file it was started with")
         }
-        Frame::Refused { why: Refusal::Full } => {
-            HandshakeError::Broken(io::Error::other("the store process has reached its connection limit"))
+        Frame::Refused { reason: Refusal::Full } => {
+            HandshakeError::Io(io::Error::other("the store process has reached its connection limit"))
         }
-        _ => HandshakeError::Broken(io::Error::other("the server is not a store process")),
+        _ => HandshakeError::Io(io::Error::other("the server is not a store process")),
     }
 }
 
@@ -94,19 +94,19 @@ pub async fn server_handshake(
     records: &dyn Records,
 ) -> Result<Decoder, HandshakeError> {
     let mut decoder = Decoder::default();
-    let Frame::Hello { speaks, nonce: node_nonce } = read_frame(stream, &mut decoder).await? else {
+    let Frame::Hello { versions, nonce: node_nonce } = read_frame(stream, &mut decoder).await? else {
         return Err(HandshakeError::Refused("no hello received"));
     };
     let mut supported = VersionRange::SUPPORTED;
-    if speaks.newest < supported.newest {
+    if versions.newest < supported.newest {
         let level = level::read(records).await.map_err(io::Error::other)?;
         supported.oldest = supported.oldest.max(1 + level.0);
     }
-    let Some(version) = supported.negotiate(speaks) else {
+    let Some(version) = supported.negotiate(versions) else {
         write_frame(stream, &Frame::Refused { why: Refusal::Version }).await?;
-        let is_outdated = speaks.newest < VersionRange::SUPPORTED.oldest;
-        let why = if is_outdated { OUTDATED_NODE } else { "the node's release is too old or too new for this store" };
-        return Err(HandshakeError::Refused(why));
+        let is_outdated = versions.newest < VersionRange::SUPPORTED.oldest;
+        let reason = if is_outdated { OUTDATED_NODE } else { "the node's release is too old or too new for this store" };
+        return Err(HandshakeError::Refused(reason));
     };
     let nonces = Nonces { node: node_nonce, store: nonce()? };
     if nonces.node.len() != NONCE_BYTES {

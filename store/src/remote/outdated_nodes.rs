@@ -36,8 +36,8 @@ async fn refuse_outdated_nodes(listener: &TcpListener, acceptor: &Acceptor) -> R
     loop {
         tokio::select! {
             biased;
-            Some(speaks) = hellos.next() => {
-                if Option::is_some_and(speaks, |speaks: VersionRange| speaks.newest < VersionRange::SUPPORTED.oldest) {
+            Some(versions) = hellos.next() => {
+                if Option::is_some_and(versions, |versions: VersionRange| versions.newest < VersionRange::SUPPORTED.oldest) {
                     return Err(Error::Unusable(OUTDATED_NODE.into()));
                 }
             }
@@ -50,7 +50,7 @@ async fn refuse_outdated_nodes(listener: &TcpListener, acceptor: &Acceptor) -> R
 async fn read_hello(acceptor: &Acceptor, stream: TcpStream) -> Option<VersionRange> {
     let mut stream = acceptor.accept(stream).await.ok()?;
     match read_frame(&mut stream, &mut Decoder::default()).await.ok()? {
-        Frame::Hello { speaks, .. } => Some(speaks),
+        Frame::Hello { versions, .. } => Some(versions),
         _ => None,
     }
 }

@@ -61,15 +61,15 @@ impl Secret {
     /// Errors: too short.
     pub fn new(bytes: &[u8]) -> Result<Self, Error> {
         if bytes.len() < SECRET_BYTES_MIN {
-            let why = format!("the secret has {} bytes; use at least {SECRET_BYTES_MIN} random bytes", bytes.len());
-            return Err(Error::Unusable(why));
+            let reason = format!("the secret has {} bytes; use at least {SECRET_BYTES_MIN} random bytes", bytes.len());
+            return Err(Error::Unusable(reason));
         }
         Ok(Self { key: hmac::Key::new(hmac::HMAC_SHA256, bytes), file: None })
     }
 
     /// Reads the secret from a file, ignoring trailing line endings. Each new connection uses what the file holds at that time.
     pub fn read(file: &Path) -> Result<Self, Error> {
-        let failed = |why: String| Error::Unusable(format!("cannot use the secret file {}: {why}", file.display()));
+        let failed = |reason: String| Error::Unusable(format!("cannot use the secret file {}: {reason}", file.display()));
         let metadata = std::fs::metadata(file).map_err(|error| failed(error.to_string()))?;
         let length = metadata.len();
         if length > SECRET_BYTES_MAX {

@@ -34,13 +34,13 @@ use crate::{Error, Journal, Records};
 pub struct ServerConfig {
     pub secret: Secret,
     /// Accepts connections. It must have TLS unless the address is a loopback address.
-    pub door: Acceptor,
+    pub acceptor: Acceptor,
     pub nodes_max: usize,
     /// The limit on one node's calls in flight. It applies separately to urgent and plain calls.
     pub calls_max: u32,
     pub bytes_max: u32,
     /// A node with more unread response bytes than this is disconnected.
-    pub answer_bytes_max: usize,
+    pub response_bytes_max: usize,
     /// A node that sends nothing for this long is disconnected.
     pub silence: Duration,
 }
@@ -49,11 +49,11 @@ impl ServerConfig {
     pub fn new(secret: Secret) -> Self {
         Self {
             secret,
-            door: Acceptor::default(),
+            acceptor: Acceptor::default(),
             nodes_max: 256,
             calls_max: 2_048,
             bytes_max: 16 << 20,
-            answer_bytes_max: 32 << 20,
+            response_bytes_max: 32 << 20,
             silence: Duration::from_secs(10),
         }
     }
@@ -76,9 +76,9 @@ impl Server {
     /// Errors: the address is reachable from other machines and TLS is not configured.
     pub fn start<S: Journal + Records>(listener: TcpListener, store: Arc<S>, config: ServerConfig) -> Result<Self, Error> {
         let address = listener.local_addr().map_err(|error| Error::Unusable(format!("the listener has no address: {error}")))?;
-        if !config.door.has_tls() && !is_loopback(&address.to_string()) {
-            let why = format!("{address} is reachable from other machines; provide a TLS certificate or listen on 127.0.0.1");
-            return Err(Error::Unusable(why));
+        if !config.acceptor.has_tls() && !is_loopback(&address.to_string()) {
+            let reason = format!("{address} is reachable from other machines; provide a TLS certificate or listen on 127.0.0.1");
+            return Err(Error::Unusable(reason));
         }
         let (stop, stopped) = oneshot::channel();
         let service = Arc::new(Service { store, node_permits: Semaphore::new(config.nodes_max), config });
@@ -131,7 +131,7 @@ async fn accept<S: Journal + Records>(listener: TcpListener, service: Arc<Servic
                             service.serve_node(from, decoder, stream).await;
                         }
                         // Probably a port probe.
-                        Ok(Err(HandshakeError::Broken(error))) => tracing::debug!(%from, %error, "handshake interrupted"),
+                        Ok(Err(HandshakeError::Io(error))) => tracing::debug!(%from, %error, "handshake interrupted"),
                         Ok(Err(error)) => record_rejection(from, &error),
                         Err(_) => record_rejection(from, &"handshake timed out"),
                     }
@@ -146,15 +146,15 @@ async fn accept<S: Journal + Records>(listener: TcpListener, service: Arc<Servic
     }
 }
 
-fn record_rejection(from: SocketAddr, why: &dyn std::fmt::Display) {
+fn record_rejection(from: SocketAddr, reason: &dyn std::fmt::Display) {
     metrics().rejected_connections.increment(1);
-    tracing::warn!(%from, %why, "rejected an unauthenticated connection");
+    tracing::warn!(%from, %reason, "rejected an unauthenticated connection");
 }
 
 impl<S: Journal + Records> Service<S> {
     /// Also returns the node's connection permit, if one was free.
     async fn handshake(&self, stream: TcpStream) -> Result<(Decoder, Box<dyn Stream>, Option<SemaphorePermit<'_>>), HandshakeError> {
-        let mut stream = self.config.door.accept(stream).await?;
+        let mut stream = self.config.acceptor.accept(stream).await?;
         let node_permit = self.node_permits.try_acquire().ok();
         let welcome = node_permit.as_ref().map(|_| Welcome {
             grant: self.store.grant(),
@@ -170,13 +170,13 @@ impl<S: Journal + Records> Service<S> {
         let (read, write) = tokio::io::split(stream);
         let connection =
             NodeConnection { started: Instant::now(), last_received_ms: AtomicU64::new(0), out: Mutex::default(), wake: Notify::new() };
-        let why = tokio::select! {
-            why = self.read_loop(&connection, decoder, read) => why,
-            why = connection.write_loop(write) => why,
-            why = connection.liveness_loop(self.config.silence) => why,
+        let reason = tokio::select! {
+            reason = self.read_loop(&connection, decoder, read) => reason,
+            reason = connection.write_loop(write) => reason,
+            reason = connection.liveness_loop(self.config.silence) => reason,
         };
         metrics().nodes.decrement(1.0);
-        tracing::info!(%from, %why, "node disconnected");
+        tracing::info!(%from, %reason, "node disconnected");
     }
 
     async fn read_loop(&self, connection: &NodeConnection, mut decoder: Decoder, mut read: ReadHalf<Box<dyn Stream>>) -> io::Error {
@@ -187,7 +187,7 @@ impl<S: Journal + Records> Service<S> {
         loop {
             loop {
                 match decoder.frame() {
-                    Ok(Some(Frame::Ask { id, within_ms, call })) => {
+                    Ok(Some(Frame::Request { id, timeout_ms, call })) => {
                         let is_plain = call.is_plain();
                         let call_bytes = call.bytes();
                         let window = if is_plain { &mut plain } else { &mut urgent };
@@ -195,11 +195,11 @@ impl<S: Journal + Records> Service<S> {
                             Ok(work) => work,
                             Err(error) => return record_violation(error),
                         };
-                        let response = self.respond(work, Duration::from_millis(within_ms.into()));
+                        let response = self.respond(work, Duration::from_millis(timeout_ms.into()));
                         in_flight.push(async move { (id, is_plain, call_bytes, response.await) });
                     }
                     Ok(Some(Frame::Ping {})) => connection.send(&Frame::Pong {}),
-                    Ok(Some(_)) => return io::Error::other(FrameError::OutOfPlace("frame from the node")),
+                    Ok(Some(_)) => return io::Error::other(FrameError::Unexpected("frame from the node")),
                     Ok(None) => break,
                     Err(error) => return io::Error::other(error),
                 }
@@ -217,8 +217,8 @@ impl<S: Journal + Records> Service<S> {
                     let window = if is_plain { &mut plain } else { &mut urgent };
                     window.release(call_bytes);
                     metrics().served.increment(1);
-                    connection.send(&Frame::Answer { id, answered });
-                    if connection.out.lock().len() > self.config.answer_bytes_max {
+                    connection.send(&Frame::Response { id, answered });
+                    if connection.out.lock().len() > self.config.response_bytes_max {
                         return record_violation(FrameError::OverWindow);
                     }
                 }

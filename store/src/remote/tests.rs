@@ -48,7 +48,7 @@ impl RawClient {
         let _ = write_frame(&mut self.stream, &frame).await;
     }
     async fn request(&mut self, id: u64, call: Call) {
-        self.send(Frame::Ask { id, within_ms: 10_000, call }).await;
+        self.send(Frame::Request { id, within_ms: 10_000, call }).await;
     }
     /// Returns `None` if the server disconnected.
     async fn receive(&mut self) -> Option<Frame> {
@@ -205,7 +205,7 @@ async fn invalid_calls_disconnect_only_their_sender() {
         raw.request(1, call).await;
         assert_eq!(raw.receive().await, None, "{description:.100}");
         other.request(1, get()).await;
-        assert_eq!(other.receive().await, Some(Frame::Answer { id: 1, answered: Response::Row { row: None } }));
+        assert_eq!(other.receive().await, Some(Frame::Response { id: 1, answered: Response::Row { row: None } }));
     }
 }
 

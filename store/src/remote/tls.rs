@@ -38,8 +38,8 @@ impl Dialer {
     pub fn new(address: &str, authority: Option<&Path>) -> Result<Self, Error> {
         let Some(authority) = authority else {
             if !is_loopback(address) {
-                let why = format!("{address} is not a loopback address and requires TLS; set store.tls_ca to its CA certificate");
-                return Err(Error::Unusable(why));
+                let reason = format!("{address} is not a loopback address and requires TLS; set store.tls_ca to its CA certificate");
+                return Err(Error::Unusable(reason));
             }
             return Ok(Self { address: address.to_owned(), tls: None });
         };
@@ -109,8 +109,8 @@ fn unreadable(error: hubbub_credentials::Error) -> Error {
     unusable(&error.path, &error.cause)
 }
 
-fn unusable(file: &Path, why: &dyn std::fmt::Display) -> Error {
-    Error::Unusable(format!("cannot use {} for TLS: {why}", file.display()))
+fn unusable(file: &Path, reason: &dyn std::fmt::Display) -> Error {
+    Error::Unusable(format!("cannot use {} for TLS: {reason}", file.display()))
 }
 
 #[cfg(test)]

@@ -19,11 +19,11 @@ pub enum Fault {
     /// Rejected as if the disk were full.
     ReadOnly,
     /// Never executed; the caller gets `Unknown`.
-    Never,
+    Dropped,
     /// Executed, but the caller gets `Unknown`.
-    AnswerLost,
+    ResponseLost,
     /// Held, and the caller gets `Unknown`. It may be executed at any later time, or never.
-    Late,
+    Delayed,
     /// Held while the caller waits. It is executed and completed when it is released.
     Slow,
 }
@@ -83,12 +83,12 @@ impl SimCore {
         match fault {
             Fault::None => Outcome::Answered(Ok(self.execute(op))),
             Fault::ReadOnly => Outcome::Answered(Err(Error::ReadOnly("the disk is nearly full".into()))),
-            Fault::Never => unknown(),
-            Fault::AnswerLost => {
+            Fault::Dropped => unknown(),
+            Fault::ResponseLost => {
                 self.execute(op);
                 unknown()
             }
-            Fault::Late => {
+            Fault::Delayed => {
                 self.hold(op);
                 unknown()
             }

@@ -33,7 +33,7 @@ fn is_unknown(outcome: &Outcome) -> bool {
 #[test]
 fn append_with_a_lost_response_is_detected_by_its_retry() {
     let mut core = fenced();
-    assert!(is_unknown(&core.apply(append(0, 1), Fault::AnswerLost)));
+    assert!(is_unknown(&core.apply(append(0, 1), Fault::ResponseLost)));
     assert_eq!(core.read(SLOT, 1, 10).len(), 1);
     let own_batch = Some(Uuid::from_u128(1));
     assert_eq!(
@@ -45,7 +45,7 @@ fn append_with_a_lost_response_is_detected_by_its_retry() {
 #[test]
 fn a_late_append_commits_on_release_unless_fenced() {
     let mut core = fenced();
-    assert!(is_unknown(&core.apply(append(0, 1), Fault::Late)));
+    assert!(is_unknown(&core.apply(append(0, 1), Fault::Delayed)));
     assert!(core.read(SLOT, 1, 10).is_empty());
     let (ticket, _) = core.held().next().unwrap();
     let mut other = core.clone();
@@ -59,7 +59,7 @@ fn a_late_append_commits_on_release_unless_fenced() {
 #[test]
 fn dropped_and_read_only_appends_write_nothing() {
     let mut core = fenced();
-    assert!(is_unknown(&core.apply(append(0, 1), Fault::Never)));
+    assert!(is_unknown(&core.apply(append(0, 1), Fault::Dropped)));
     assert!(matches!(core.apply(append(0, 1), Fault::ReadOnly), Outcome::Answered(Err(Error::ReadOnly(_)))));
     assert!(core.read(SLOT, 1, 10).is_empty());
 }

@@ -102,11 +102,11 @@ async fn a_copy_is_incomplete_until_it_is_finished_and_continues_only_from_the_s
     let (_folder, from) = new_installation(1).await;
     let to = SimStore::default();
     fill(&from).await;
-    let begun = completion::begin(&from, &to, false, |_| {}).await.unwrap();
-    assert!(!begun.is_complete() && begun.is_successor() && begun.claim.is_none());
-    assert_eq!(begun.origin, installation(1).id.0);
+    let started = completion::begin(&from, &to, false, |_| {}).await.unwrap();
+    assert!(!started.is_complete() && started.is_successor() && started.claim.is_none());
+    assert_eq!(started.origin, installation(1).id.0);
     copy(&from, &to, None, |_, _| {}).await.unwrap();
-    assert_eq!(completion::begin(&from, &to, false, |_| {}).await, Ok(begun));
+    assert_eq!(completion::begin(&from, &to, false, |_| {}).await, Ok(started));
     assert!(matches!(completion::begin(&from, &to, true, |_| {}).await, Err(Error::Unusable(_))));
 
     // A comparison would not notice the row that only the destination still has.

@@ -48,8 +48,8 @@ impl FlakyStore {
 }
 
 impl Ephemeral for FlakyStore {
-    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
-        Box::pin(async move { self.connect().await?.leave(key, value, ttl).await })
+    fn put_single_use(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.connect().await?.put_single_use(key, value, ttl).await })
     }
     fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>> {
         Box::pin(async move { self.connect().await?.take(key).await })
@@ -57,14 +57,14 @@ impl Ephemeral for FlakyStore {
     fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>> {
         Box::pin(async move { self.connect().await?.count(budget, key).await })
     }
-    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
-        Box::pin(async move { self.connect().await?.give_back(budget, key).await })
+    fn refund(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.connect().await?.refund(budget, key).await })
     }
-    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
-        Box::pin(async move { self.connect().await?.remember(key, value, ttl).await })
+    fn cache_put(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.connect().await?.cache_put(key, value, ttl).await })
     }
-    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
-        Box::pin(async move { self.connect().await?.recall(key).await })
+    fn cache_get(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
+        Box::pin(async move { self.connect().await?.cache_get(key).await })
     }
 }
 
@@ -124,10 +124,10 @@ impl Cluster {
 async fn a_ticket_is_consumed_once_on_any_node() {
     let Cluster { nodes: [one, two], .. } = Cluster::new();
     for (taker, other) in [(&one, &two), (&two, &one)] {
-        one.leave([1; 32], Bytes::new(), TTL).await.unwrap();
-        assert_eq!(taker.take([1; 32]).await, Ok(Taken::Yours(Bytes::new())));
-        assert_eq!(other.take([1; 32]).await, Ok(Taken::Gone));
-        assert_eq!(taker.take([1; 32]).await, Ok(Taken::Gone));
+        one.put_single_use([1; 32], Bytes::new(), TTL).await.unwrap();
+        assert_eq!(taker.take([1; 32]).await, Ok(Taken::Consumed(Bytes::new())));
+        assert_eq!(other.take([1; 32]).await, Ok(Taken::AlreadyConsumed));
+        assert_eq!(taker.take([1; 32]).await, Ok(Taken::AlreadyConsumed));
     }
 }
 
@@ -140,11 +140,11 @@ async fn the_issuing_node_accepts_its_ticket_when_the_shared_store_fails() {
     ];
     for fault in faults {
         let Cluster { shared, nodes: [one, two] } = Cluster::new();
-        one.leave([1; 32], Bytes::new(), TTL).await.unwrap();
+        one.put_single_use([1; 32], Bytes::new(), TTL).await.unwrap();
         fault(&shared);
         assert_eq!(two.take([1; 32]).await, Ok(Taken::Unknown));
-        assert_eq!(one.take([1; 32]).await, Ok(Taken::Yours(Bytes::new())));
-        assert_eq!(one.take([1; 32]).await, Ok(Taken::Gone));
+        assert_eq!(one.take([1; 32]).await, Ok(Taken::Consumed(Bytes::new())));
+        assert_eq!(one.take([1; 32]).await, Ok(Taken::AlreadyConsumed));
     }
 }
 
@@ -163,7 +163,7 @@ async fn a_hanging_store_opens_the_breaker_until_a_probe_succeeds() {
     let Cluster { shared, nodes: [one, two] } = Cluster::new();
     shared.is_hanging.store(true, Ordering::SeqCst);
     for number in 0..100 {
-        one.leave([number; 32], Bytes::new(), TTL).await.unwrap();
+        one.put_single_use([number; 32], Bytes::new(), TTL).await.unwrap();
     }
     assert_eq!(shared.calls.load(Ordering::SeqCst), 3);
     one.probe().await;
@@ -171,8 +171,8 @@ async fn a_hanging_store_opens_the_breaker_until_a_probe_succeeds() {
     shared.is_hanging.store(false, Ordering::SeqCst);
     one.probe().await;
     assert_eq!(one.check(), Ok(()));
-    one.leave([200; 32], Bytes::new(), TTL).await.unwrap();
-    assert_eq!(two.take([200; 32]).await, Ok(Taken::Yours(Bytes::new())));
+    one.put_single_use([200; 32], Bytes::new(), TTL).await.unwrap();
+    assert_eq!(two.take([200; 32]).await, Ok(Taken::Consumed(Bytes::new())));
 }
 
 #[tokio::test]
@@ -189,7 +189,7 @@ async fn an_unreachable_redis_is_not_reported_as_slow() {
     for _ in 0..5 {
         ephemeral.probe().await;
         assert!(
-            ephemeral.check().is_err_and(|why| why.contains("check that it is running and accepts this node's credentials")),
+            ephemeral.check().is_err_and(|reason| reason.contains("check that it is running and accepts this node's credentials")),
             "{:?}",
             ephemeral.check()
         );

@@ -12,9 +12,9 @@ use uuid::Uuid;
 fn frames() -> Vec<(String, Frame)> {
     let bytes = |text: &'static str| Bytes::from_static(text.as_bytes());
     let nonce = || Bytes::from_static(&[7; 32]);
-    let speaks = VersionRange { oldest: 1, newest: 1 };
+    let versions = VersionRange { oldest: 1, newest: 1 };
     let mut frames = vec![
-        ("hello", Frame::Hello { speaks, nonce: nonce() }),
+        ("hello", Frame::Hello { speaks: versions, nonce: nonce() }),
         ("challenge", Frame::Challenge { version: 1, nonce: nonce(), proof: nonce() }),
         ("proof", Frame::Proof { proof: nonce() }),
         ("welcome", Frame::Welcome(Welcome { grant: 9, calls_max: 2_048, bytes_max: 16_777_216 })),
@@ -44,7 +44,7 @@ fn frames() -> Vec<(String, Frame)> {
         ("delete", Call::Delete { key: key() }),
         ("partitions", Call::Partitions { after: partition(), limit: 100 }),
     ];
-    frames.extend(calls.map(|(name, call)| (name, Frame::Ask { id: 5, within_ms: 5_000, call })));
+    frames.extend(calls.map(|(name, call)| (name, Frame::Request { id: 5, within_ms: 5_000, call })));
     let row = || FoundRow { sort: bytes("ann"), value: bytes("row"), stamp: 5 };
     let failed = Response::Failed;
     let responses = [
@@ -66,7 +66,7 @@ fn frames() -> Vec<(String, Frame)> {
         ("answer_corrupt", failed(Failure::Corrupt { why: "why".into() })),
         ("answer_missing_block", failed(Failure::MissingBlock { slot: 255, block: 42 })),
     ];
-    frames.extend(responses.map(|(name, answered)| (name, Frame::Answer { id: 5, answered })));
+    frames.extend(responses.map(|(name, answered)| (name, Frame::Response { id: 5, answered })));
     frames.into_iter().map(|(name, frame)| (name.to_owned(), frame)).collect()
 }
 
@@ -98,5 +98,5 @@ fn unknown_fields_are_ignored() {
     let mut decoder = Decoder::default();
     decoder.push(&(payload.len() as u32).to_be_bytes());
     decoder.push(payload);
-    assert_eq!(decoder.frame(), Ok(Some(Frame::Answer { id: 7, answered: Response::Put { version: 1 } })));
+    assert_eq!(decoder.frame(), Ok(Some(Frame::Response { id: 7, answered: Response::Put { version: 1 } })));
 }

@@ -12,7 +12,7 @@ use super::{Process, SLOT, append, secret};
 
 fn short_timeouts(process: &Process) -> RemoteConfig {
     let short = Duration::from_millis(200);
-    RemoteConfig { within: short, plain_within: short, ..RemoteConfig::new(process.server.address().to_string(), secret()) }
+    RemoteConfig { timeout: short, plain_timeout: short, ..RemoteConfig::new(process.server.address().to_string(), secret()) }
 }
 
 fn row() -> Key {
@@ -22,7 +22,7 @@ fn row() -> Key {
 #[tokio::test]
 async fn open_reports_an_unreachable_store_process() {
     let process = Process::start().await;
-    let config = RemoteConfig { open_within: Duration::from_millis(200), ..short_timeouts(&process) };
+    let config = RemoteConfig { open_timeout: Duration::from_millis(200), ..short_timeouts(&process) };
     process.server.stop().await;
     let Err(Error::Unusable(text)) = Remote::open(config).await else { panic!("the store opened") };
     assert!(text.contains("cannot connect") && text.ends_with("start it with `hubbub store serve` or correct store.address"), "{text}");

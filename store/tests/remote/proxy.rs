@@ -63,7 +63,7 @@ async fn relay(node: TcpStream, process: SocketAddr, plan: Plan, is_dropping: Ar
     let ((from_node, to_node), (from_process, to_process)) = (node.into_split(), process.into_split());
     let target_id = Mutex::new(None);
     let calls = forward(from_node, to_process, &is_dropping, |frame| {
-        let Frame::Ask { id, call, .. } = frame else { return true };
+        let Frame::Request { id, call, .. } = frame else { return true };
         let mut plan = plan.lock();
         match *plan {
             Some((Cut::BeforeRequest, is_target)) if is_target(call) => {
@@ -78,7 +78,7 @@ async fn relay(node: TcpStream, process: SocketAddr, plan: Plan, is_dropping: Ar
         }
     });
     let responses = forward(from_process, to_node, &is_dropping, |frame| {
-        let is_target = matches!(frame, Frame::Answer { id, .. } if *target_id.lock() == Some(*id));
+        let is_target = matches!(frame, Frame::Response { id, .. } if *target_id.lock() == Some(*id));
         if is_target {
             *plan.lock() = None;
         }

@@ -18,7 +18,7 @@ async fn serve(secret: Secret) -> Server {
 async fn connects(server: &Server, secret: Secret) -> bool {
     match Remote::open(RemoteConfig::new(server.address().to_string(), secret)).await {
         Ok(_) => true,
-        Err(Error::Unusable(why)) if why.contains("different secret") => false,
+        Err(Error::Unusable(reason)) if reason.contains("different secret") => false,
         Err(error) => panic!("{error}"),
     }
 }

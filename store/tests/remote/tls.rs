@@ -33,7 +33,7 @@ impl KeyPair {
 
 async fn serve(pair: &KeyPair) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let config = ServerConfig { door: Acceptor::new(&pair.certificate(), &pair.key()).unwrap(), ..ServerConfig::new(secret()) };
+    let config = ServerConfig { acceptor: Acceptor::new(&pair.certificate(), &pair.key()).unwrap(), ..ServerConfig::new(secret()) };
     Server::start(listener, Arc::new(SimStore::default()), config).unwrap()
 }
 
@@ -48,7 +48,7 @@ async fn a_node_trusts_only_its_configured_certificate() {
     let server = serve(&trusted).await;
     let node = Remote::open(config(&server, &trusted)).await.unwrap();
     node.fence(SLOT, 1).await.unwrap();
-    let untrusted = RemoteConfig { open_within: Duration::from_secs(2), ..config(&server, &other) };
+    let untrusted = RemoteConfig { open_timeout: Duration::from_secs(2), ..config(&server, &other) };
     let Err(Error::Unusable(message)) = Remote::open(untrusted).await else { panic!("an untrusted certificate was accepted") };
     assert!(message.contains("certificate"), "{message}");
 }

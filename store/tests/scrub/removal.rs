@@ -68,8 +68,8 @@ fn a_scrub_is_refused_without_room_for_the_compaction() {
     let folder = tempfile::tempdir().unwrap();
     let config = EmbeddedConfig { reserve_bytes: 100 << 20, free_bytes: Box::new(|_| Ok(200 << 20)), ..config() };
     let store = Embedded::open(folder.path(), config).unwrap();
-    let Err(Error::ReadOnly(why)) = store.scrub() else { panic!("the scrub ran") };
-    assert!(why.starts_with("a scrub needs 228 MiB free"), "{why}");
+    let Err(Error::ReadOnly(reason)) = store.scrub() else { panic!("the scrub ran") };
+    assert!(reason.starts_with("a scrub needs 228 MiB free"), "{reason}");
     assert!(folder.path().join("db/0.jnl").exists());
 }
 

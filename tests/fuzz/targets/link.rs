@@ -23,7 +23,7 @@ fn feed(bytes: &[u8]) {
     again.push(&written);
     assert_eq!(again.next_frame(), Ok(Some(frame.clone())), "the round trip changed the frame");
 
-    let hello = Hello { speaks: VersionRange::SUPPORTED, node: NodeId(1), lane: Lane::Chat, session: 1 };
+    let hello = Hello { versions: VersionRange::SUPPORTED, node: NodeId(1), lane: Lane::Chat, session: 1 };
     let mut inbound = Inbound::new(NodeId(2), NodeId(1), 1 << 20, 1 << 20);
     let _ = inbound.handle_frame(frame.clone());
     let _ = inbound.handle_frame(Frame::Hello(hello.clone()));

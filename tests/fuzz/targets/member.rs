@@ -6,7 +6,7 @@ use cluster::{NodeId, Spec};
 use super::super::mutate::InputFormat;
 use super::Target;
 
-pub const WISH: Target = Target { name: "wish", format: InputFormat::MessagePack, seeds, feed };
+pub const REQUEST: Target = Target { name: "wish", format: InputFormat::MessagePack, seeds, feed };
 pub const QUESTION: Target = Target { name: "question", format: InputFormat::MessagePack, seeds: query_seeds, feed: feed_query };
 
 fn seeds() -> Vec<Vec<u8>> {

@@ -74,7 +74,7 @@ pub const ALL: &[Target] = &[
     files::ACCESS_LOG,
     link::LINK,
     remote::REMOTE,
-    member::WISH,
+    member::REQUEST,
     member::QUESTION,
 ];
 

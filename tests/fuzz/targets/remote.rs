@@ -24,7 +24,7 @@ fn feed(bytes: &[u8]) {
     encode(&frame, &mut written);
     again.push(&written);
     assert_eq!(again.frame(), Ok(Some(frame.clone())), "the round trip changed the frame");
-    if let Frame::Ask { call, .. } = frame {
+    if let Frame::Request { call, .. } = frame {
         check(call, &SimStore::default());
     }
 }

@@ -8,7 +8,7 @@ use super::examples::{self, Examples};
 use super::portable;
 use super::types::{Direction, Schemas, Types, ref_name, with_dependencies};
 
-const ABOUT: &str = "A WebSocket at `/v1/ws` with the subprotocol `hubbub.v1.json` (text messages) or `hubbub.v1.msgpack` (binary messages; \
+const DESCRIPTION: &str = "A WebSocket at `/v1/ws` with the subprotocol `hubbub.v1.json` (text messages) or `hubbub.v1.msgpack` (binary messages; \
 field names as in JSON, ids as 16 bytes). Each message is an object with one key, the event's name. The first message is `hello`, \
 and the server replies with `ready`; an anonymous viewer starts with `subscribe` instead. \
 Add `?level=2` to the URL to receive batched `events`. See `docs/integrate/protocol/README.md` for the flow.\n\n\
@@ -36,7 +36,7 @@ pub fn render(types: &Types, examples: &Examples) -> Value {
         "info": {
             "title": "Hubbub",
             "version": schema::limits::LEVEL.to_string(),
-            "description": ABOUT,
+            "description": DESCRIPTION,
             "license": { "name": "Apache-2.0" },
         },
         "defaultContentType": "application/json",

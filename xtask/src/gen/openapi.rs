@@ -10,7 +10,7 @@ use super::examples::Examples;
 use super::types::{Direction, Schemas, Types, body_name, reference, with_dependencies};
 use super::{binary, constraints, parameters, portable, webhooks};
 
-const ABOUT: &str = "The REST API uses the same types as the WebSocket protocol. Live events (new messages, typing, presence) \
+const DESCRIPTION: &str = "The REST API uses the same types as the WebSocket protocol. Live events (new messages, typing, presence) \
 arrive only over the WebSocket: see the AsyncAPI document.\n\n\
 Errors are `application/problem+json` with a stable `code`. If `temporary` is true, retry the same request with the same \
 `Idempotency-Key` after `Retry-After`.\n\nLater versions may add response fields, enum values and event kinds; ignore \
@@ -34,7 +34,7 @@ pub fn render(types: &Types, examples: &Examples) -> Value {
             "title": "Hubbub",
             "version": schema::limits::LEVEL.to_string(),
             "summary": "Chat over REST",
-            "description": ABOUT,
+            "description": DESCRIPTION,
             "license": { "name": "Apache-2.0", "identifier": "Apache-2.0" },
         },
         "servers": [{ "url": "/", "description": "The node that serves this document" }],

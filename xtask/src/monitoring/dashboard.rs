@@ -11,7 +11,8 @@ pub struct Dashboard {
     /// The position among the dashboards, from 1.
     pub place: u8,
     pub title: String,
-    pub about: String,
+    #[serde(rename = "about")]
+    pub description: String,
     /// The labels that can be selected besides the node, each with a series that has it.
     #[serde(default)]
     pub variables: Vec<(String, String)>,
@@ -34,7 +35,8 @@ pub struct Row {
 #[serde(deny_unknown_fields)]
 pub struct Panel {
     pub title: String,
-    pub about: String,
+    #[serde(rename = "about")]
+    pub description: String,
     /// Grafana's name for the unit.
     pub unit: String,
     #[serde(default)]

@@ -40,7 +40,7 @@ pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value
     Ok(json!({
         "uid": uid(name),
         "title": format!("Hubbub: {}", dashboard.title),
-        "description": dashboard.about,
+        "description": dashboard.description,
         "tags": [TAG],
         "schemaVersion": SCHEMA_VERSION,
         "editable": true,
@@ -134,7 +134,7 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Result<Value>
     let mut rendered = json!({
         "id": id,
         "title": panel.title,
-        "description": panel.about,
+        "description": panel.description,
         "datasource": datasource(),
         "gridPos": grid_position,
         "targets": lines.collect::<Vec<_>>(),

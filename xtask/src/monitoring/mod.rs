@@ -115,7 +115,7 @@ mod tests {
     fn every_panel_has_a_description_unit_and_query() {
         for (name, dashboard) in load().dashboards {
             for panel in dashboard.panels() {
-                assert!(!panel.about.is_empty() && !panel.unit.is_empty() && !panel.lines.is_empty(), "{name}: {}", panel.title);
+                assert!(!panel.description.is_empty() && !panel.unit.is_empty() && !panel.lines.is_empty(), "{name}: {}", panel.title);
             }
         }
     }

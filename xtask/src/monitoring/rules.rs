@@ -25,7 +25,8 @@ pub struct Objective {
     pub target: f64,
     pub alert: String,
     /// The alert's summary.
-    pub says: String,
+    #[serde(rename = "says")]
+    pub summary: String,
     /// The terms whose sum is the rate of bad events. Here and in `all`, `$window` stands for the range.
     pub bad: Vec<String>,
     pub all: Vec<String>,
@@ -48,12 +49,14 @@ pub struct Alert {
     pub name: String,
     pub severity: String,
     /// The alert's summary.
-    pub says: String,
+    #[serde(rename = "says")]
+    pub summary: String,
     /// An expression that always has a value, so that missing data can be told from health.
     pub value: String,
-    pub when: String,
+    #[serde(rename = "when")]
+    pub condition: String,
     #[serde(rename = "for")]
-    pub lasts: Option<String>,
+    pub duration: Option<String>,
     pub fires: Case,
     pub quiet: Case,
 }
@@ -175,7 +178,7 @@ impl Objective {
             values: burns.iter().flat_map(|(_, long, short)| [self.ratio(long), self.ratio(short)]).collect(),
             duration: Some(duration.to_owned()),
             severity: severity.to_owned(),
-            summary: self.says.clone(),
+            summary: self.summary.clone(),
         }
     }
 }
@@ -184,11 +187,11 @@ impl Alert {
     fn rule(&self) -> Rule {
         Rule {
             name: self.name.clone(),
-            expr: format!("{} {}", self.value, self.when),
+            expr: format!("{} {}", self.value, self.condition),
             values: vec![self.value.clone()],
-            duration: self.lasts.clone(),
+            duration: self.duration.clone(),
             severity: self.severity.clone(),
-            summary: named_summary(&self.says),
+            summary: named_summary(&self.summary),
         }
     }
 }
@@ -201,8 +204,8 @@ mod tests {
     fn objective_pages_when_both_windows_burn() {
         let empty = || Case { at: String::new(), series: BTreeMap::new() };
         let (bad, all) = (vec!["bad[$window]".to_owned()], vec!["all[$window]".to_owned()]);
-        let (name, alert, says) = ("speed".to_owned(), "TooSlow".to_owned(), String::new());
-        let objective = Objective { name, target: 0.99, alert, says, bad, all, page: empty(), ticket: empty(), quiet: empty() };
+        let (name, alert, summary) = ("speed".to_owned(), "TooSlow".to_owned(), String::new());
+        let objective = Objective { name, target: 0.99, alert, summary, bad, all, page: empty(), ticket: empty(), quiet: empty() };
         assert!(objective.recording()[2].expr.contains("(bad[5m],"));
         let [page, ticket] = objective.alerting();
         let conditions = "hubbub:speed_bad:ratio_rate1h > 14.4 * 0.01 and hubbub:speed_bad:ratio_rate5m > 14.4 * 0.01";

@@ -116,7 +116,7 @@ pub fn run(options: &Options) -> Result<()> {
     if options.list {
         for stage in STAGES {
             let sample = [(QUICK, "--quick"), (SMOKE, "--smoke")].into_iter().find(|(names, _)| names.contains(&stage.name));
-            println!("{:<19} {:<10} {:<7} {}", stage.name, stage.tier.flag(), sample.map_or("", |(_, flag)| flag), stage.about);
+            println!("{:<19} {:<10} {:<7} {}", stage.name, stage.tier.flag(), sample.map_or("", |(_, flag)| flag), stage.description);
         }
         return Ok(());
     }
@@ -162,7 +162,7 @@ fn run_stages(stages: &[&'static Stage], jobs: usize, passes: &Passes) -> Vec<Ro
 }
 
 fn run_stage(stage: &Stage, passes: &Passes) -> Row {
-    print_line(&format!("started: {}", stage.about));
+    print_line(&format!("started: {}", stage.description));
     let record = |tally: &Tally| {
         if let Err(error) = passes.record(stage.name, tally) {
             print_line(&format!("cannot record the result for --resume: {error:#}"));
@@ -185,8 +185,8 @@ fn measure(name: &'static str, run: impl FnOnce() -> Result<Tally>) -> Row {
         print_line(&format!("{error:#}"));
         Tally { failures: vec![format!("{error:#}")], ..Tally::failure() }
     });
-    let row = Row { name, tally: if in_ci() { tally.with_skips_as_failures() } else { tally }, took: started.elapsed(), cpu };
-    print_line(&format!("{} after {} s", if row.tally.failed > 0 { "failed" } else { "finished" }, row.took.as_secs()));
+    let row = Row { name, tally: if in_ci() { tally.with_skips_as_failures() } else { tally }, elapsed: started.elapsed(), cpu };
+    print_line(&format!("{} after {} s", if row.tally.failed > 0 { "failed" } else { "finished" }, row.elapsed.as_secs()));
     row
 }
 

@@ -11,7 +11,7 @@ use super::tally::{Tally, WHOLE_STAGE};
 pub struct Row {
     pub name: &'static str,
     pub tally: Tally,
-    pub took: Duration,
+    pub elapsed: Duration,
     /// `None` where it cannot be measured.
     pub cpu: Option<Duration>,
 }
@@ -36,7 +36,7 @@ pub fn print_table(rows: &[Row], elapsed: Duration) {
     println!("\n{:<18} {:>7} {:>7} {:>8} {:>9} {:>9}", "stage", "passed", "failed", "skipped", "time", "CPU time");
     for row in rows {
         let Tally { passed, failed, skipped, .. } = &row.tally;
-        println!("{:<18} {:>7} {:>7} {:>8} {}", row.name, passed, failed, skipped.len(), times(row.took, row.cpu));
+        println!("{:<18} {:>7} {:>7} {:>8} {}", row.name, passed, failed, skipped.len(), times(row.elapsed, row.cpu));
     }
     println!("{:<43} {}", "elapsed", times(elapsed, rows.iter().map(|row| row.cpu).sum()));
     for Row { name, tally, .. } in rows {

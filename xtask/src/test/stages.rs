@@ -59,8 +59,8 @@ impl Tier {
         }
     }
 
-    const fn stage(self, phase: Phase, name: &'static str, about: &'static str, needs: Tools, run: fn() -> Result<Tally>) -> Stage {
-        Stage { tier: self, phase, name, about, needs, run }
+    const fn stage(self, phase: Phase, name: &'static str, description: &'static str, needs: Tools, run: fn() -> Result<Tally>) -> Stage {
+        Stage { tier: self, phase, name, description, needs, run }
     }
 }
 
@@ -82,7 +82,7 @@ pub struct Stage {
     pub tier: Tier,
     pub phase: Phase,
     pub name: &'static str,
-    pub about: &'static str,
+    pub description: &'static str,
     /// The stage is skipped if one is missing. For a tool that only some tests need, see web/e2e/src/tools.ts.
     pub needs: Tools,
     pub run: fn() -> Result<Tally>,

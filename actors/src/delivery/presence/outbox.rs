@@ -60,7 +60,7 @@ impl Shard {
             if self.watching_nodes.get(&user).is_some_and(|nodes| nodes.contains(&node)) {
                 let status = self.status(user);
                 let last_seen = last_seen.filter(|_| status == Status::Offline);
-                batches.add(node, PeerMessage::Seen { user, status, last_seen, rooms: presence_rooms(self.rooms_of(user)) });
+                batches.add(node, PeerMessage::Presence { user, status, last_seen, rooms: presence_rooms(self.rooms_of(user)) });
                 self.outbox.sending.push(user);
             }
         }

@@ -14,13 +14,13 @@ const IS_READ: u64 = 1 << 2;
 
 /// Packs the snapshot in the order of `rooms`, which must be all the user's rooms. `None` if it has draft state or mentions.
 pub fn pack(snapshot: &SessionSnapshot, rooms: impl Iterator<Item = RoomId>) -> Option<Vec<u8>> {
-    let SessionSnapshot { personal, told: Some(told) } = snapshot else { return None };
-    if !personal.left.is_empty() || told.mentions.iter().any(|(_, seqs)| !seqs.is_empty()) {
+    let SessionSnapshot { user_state, room_updates: Some(told) } = snapshot else { return None };
+    if !user_state.drafts.is_empty() || told.mentions.iter().any(|(_, seqs)| !seqs.is_empty()) {
         return None;
     }
     let roles: FastMap<RoomId, (Role, u64)> = told.roles.iter().map(|(room, role, seq)| (*room, (*role, *seq))).collect();
-    let markers: FastMap<RoomId, ReadMarker> = personal.marks.iter().copied().collect();
-    let mut numbers = vec![STATUSES.iter().position(|status| *status == personal.chosen)? as u64];
+    let markers: FastMap<RoomId, ReadMarker> = user_state.read_markers.iter().copied().collect();
+    let mut numbers = vec![STATUSES.iter().position(|status| *status == user_state.chosen_status)? as u64];
     let mut count = 0;
     for room in rooms {
         count += 1;
@@ -39,8 +39,8 @@ pub fn pack(snapshot: &SessionSnapshot, rooms: impl Iterator<Item = RoomId>) -> 
 /// Returns `None` if the snapshot was packed for a different number of rooms.
 pub fn unpack(packed: &[u8], rooms: impl Iterator<Item = RoomId>) -> Option<SessionSnapshot> {
     let mut numbers = from_msgpack::<Vec<u64>>(packed).ok()?.into_iter();
-    let chosen = *STATUSES.get(numbers.next()? as usize)?;
-    let mut marks = Vec::new();
+    let chosen_status = *STATUSES.get(numbers.next()? as usize)?;
+    let mut read_markers = Vec::new();
     let mut roles = Vec::new();
     for room in rooms {
         let first = numbers.next()?;
@@ -51,11 +51,11 @@ pub fn unpack(packed: &[u8], rooms: impl Iterator<Item = RoomId>) -> Option<Sess
             let seq = numbers.next()?;
             let ordinal = seq - numbers.next()?;
             let delivered = seq + numbers.next()?;
-            marks.push((room, ReadMarker { seq, ordinal, delivered }));
+            read_markers.push((room, ReadMarker { seq, ordinal, delivered }));
         }
     }
-    let personal = UserState { chosen, marks, ..UserState::default() };
-    numbers.next().is_none().then_some(SessionSnapshot { personal, told: Some(RoomUpdates { roles, ..RoomUpdates::default() }) })
+    let user_state = UserState { chosen_status, read_markers, ..UserState::default() };
+    numbers.next().is_none().then_some(SessionSnapshot { user_state, room_updates: Some(RoomUpdates { roles, ..RoomUpdates::default() }) })
 }
 
 #[cfg(test)]
@@ -69,12 +69,12 @@ mod tests {
     }
     fn sample() -> SessionSnapshot {
         let marker = |seq, ordinal, delivered| ReadMarker { seq, ordinal, delivered };
-        let marks = vec![(room(2), marker(9, 4, 9)), (room(3), marker(70_000, 3, 70_001)), (room(4), marker(0, 0, 5))];
+        let read_markers = vec![(room(2), marker(9, 4, 9)), (room(3), marker(70_000, 3, 70_001)), (room(4), marker(0, 0, 5))];
         let roles =
             vec![(room(1), Role::Guest, 1), (room(2), Role::Owner, 14), (room(3), Role::Member, 15), (room(4), Role::Moderator, 900)];
         SessionSnapshot {
-            personal: UserState { chosen: Status::Invisible, marks, ..UserState::default() },
-            told: Some(RoomUpdates { roles, mentions: Vec::new() }),
+            user_state: UserState { chosen_status: Status::Invisible, read_markers, ..UserState::default() },
+            room_updates: Some(RoomUpdates { roles, mentions: Vec::new() }),
         }
     }
 
@@ -88,17 +88,18 @@ mod tests {
     #[test]
     fn twenty_rooms_that_were_never_read_take_a_byte_each() {
         let roles = (1..=20).map(|n| (room(n), Role::Member, 1)).collect();
-        let snapshot = SessionSnapshot { told: Some(RoomUpdates { roles, ..RoomUpdates::default() }), ..SessionSnapshot::default() };
+        let snapshot =
+            SessionSnapshot { room_updates: Some(RoomUpdates { roles, ..RoomUpdates::default() }), ..SessionSnapshot::default() };
         assert_eq!(pack(&snapshot, (1..=20).map(room)).unwrap().len(), 24);
     }
 
     #[test]
     fn drafts_mentions_and_mismatched_rooms_cannot_be_packed() {
         let mut with_draft = sample();
-        with_draft.personal.left.push((room(1), DraftState { text: "unsent".into(), unread_from: None }));
+        with_draft.user_state.drafts.push((room(1), DraftState { text: "unsent".into(), unread_from: None }));
         let mut with_mention = sample();
-        with_mention.told.as_mut().unwrap().mentions.push((room(1), vec![3]));
-        for snapshot in [with_draft, with_mention, SessionSnapshot { told: None, ..sample() }] {
+        with_mention.room_updates.as_mut().unwrap().mentions.push((room(1), vec![3]));
+        for snapshot in [with_draft, with_mention, SessionSnapshot { room_updates: None, ..sample() }] {
             assert_eq!(pack(&snapshot, (1..=4).map(room)), None);
         }
         assert_eq!((pack(&sample(), (1..=5).map(room)), pack(&sample(), (1..=3).map(room))), (None, None));

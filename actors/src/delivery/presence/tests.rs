@@ -10,7 +10,7 @@ use super::*;
 const USER: UserId = UserId::from_bytes([1; 16]);
 
 fn attachment(index: u32) -> Attachment {
-    Attachment { connection: ConnectionId { lot: 0, generation: 0, index }, login: LoginId::default() }
+    Attachment { connection: ConnectionId { worker: 0, generation: 0, index }, login: LoginId::default() }
 }
 
 fn changes_status(presence: &Presence, index: u32) -> bool {

@@ -14,7 +14,7 @@ use crate::delivery::subscribers::Subscribers;
 
 /// Users who gained their first local watcher (`begun`) or lost their last one (`ended`).
 pub struct WatchChanges {
-    pub begun: Vec<UserId>,
+    pub started: Vec<UserId>,
     pub ended: Vec<UserId>,
 }
 
@@ -62,11 +62,11 @@ impl Presence {
         let (watching, previous) = self.shard(user).replace_watches(user, connection, users.clone());
         let ended = self.remove_watchers(connection, previous.iter().copied().filter(|other| users.binary_search(other).is_err()));
         let mut statuses = Vec::new();
-        let mut begun = Vec::new();
+        let mut started = Vec::new();
         for watched in users {
             let mut shard = self.shard(watched);
             if !shard.watchers.contains_key(&watched) {
-                begun.push(watched);
+                started.push(watched);
                 if shard.status(watched) == Status::Offline && may_connect(watched) {
                     shard.unreported.insert(watched);
                 }
@@ -82,7 +82,7 @@ impl Presence {
             }
             watchers.push(Watcher { connection, user: watching.clone(), can_see, is_notified });
         }
-        (statuses, WatchChanges { begun, ended })
+        (statuses, WatchChanges { started, ended })
     }
 
     /// Ends the connection's watches of `users`. Returns those who no longer have a local watcher.

@@ -29,7 +29,7 @@ impl Outgoing {
         for response in responses {
             match response {
                 AddressedResponse::Connection(connection, event) => {
-                    outgoing.add(connection.lot, WorkerCommand::Send { connection, event: EncodedEvent::new(event) })
+                    outgoing.add(connection.worker, WorkerCommand::Send { connection, event: EncodedEvent::new(event) })
                 }
                 AddressedResponse::Node(node, token, outcome) => match outgoing.nodes.iter_mut().find(|(other, _)| *other == node) {
                     Some((_, outcomes)) => outcomes.push((token, outcome)),
@@ -59,7 +59,7 @@ impl Subscribers {
         let mut outgoing = Outgoing::from_responses(responses);
         // A node that has forwarded a request usually follows the room too, and then gets its response and the events in one frame.
         for (node, outcomes) in &mut outgoing.nodes {
-            self.peers.send_with_next(*node, &PeerMessage::Answered { outcomes: std::mem::take(outcomes) });
+            self.peers.send_with_next(*node, &PeerMessage::Outcomes { outcomes: std::mem::take(outcomes) });
         }
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
@@ -69,7 +69,7 @@ impl Subscribers {
             let fresh: Vec<&Arc<Event>> = events.iter().filter(|event| event.seq > head).collect();
             if let Some(remote) = &entry.remote {
                 // A remote subscriber that detects a gap requests the missing events itself.
-                remote::send_events((&self.peers, &self.tracer), room, &remote.subscriptions.followers, &fresh);
+                remote::send_events((&self.peers, &self.tracer), room, &remote.subscriptions.remote_subscribers, &fresh);
             }
             entry.log_for_receipts(&fresh);
             if let Some(view) = entry.view.as_deref_mut() {
@@ -104,8 +104,8 @@ impl Subscribers {
     /// Records the broadcast of traced events, and asks the I/O workers to record their writes.
     fn trace(&self, room: RoomId, entry: &Entry, fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
         let Some(write_trace) = self.tracer.write_trace(fresh.iter().copied()) else { return };
-        let nodes: Vec<u64> = entry.remote.iter().flat_map(|remote| &remote.subscriptions.followers).map(|node| node.0).collect();
-        fresh.iter().for_each(|event| self.tracer.record_event(event, || Step::Shown { nodes: nodes.clone() }));
+        let nodes: Vec<u64> = entry.remote.iter().flat_map(|remote| &remote.subscriptions.remote_subscribers).map(|node| node.0).collect();
+        fresh.iter().for_each(|event| self.tracer.record_event(event, || Step::Broadcast { nodes: nodes.clone() }));
         for (worker, _) in &entry.workers {
             outgoing.add(*worker, WorkerCommand::Traced { room, writing: write_trace.clone() });
         }
@@ -114,7 +114,7 @@ impl Subscribers {
     pub fn respond(&self, responses: Vec<AddressedResponse>) {
         let mut outgoing = Outgoing::from_responses(responses);
         for (node, outcomes) in std::mem::take(&mut outgoing.nodes) {
-            self.peers.send(node, &PeerMessage::Answered { outcomes });
+            self.peers.send(node, &PeerMessage::Outcomes { outcomes });
         }
         self.push(outgoing);
     }

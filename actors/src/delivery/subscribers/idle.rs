@@ -56,7 +56,7 @@ impl Subscribers {
         let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle.push(room));
         entry.is_retained = is_retained;
         if !is_retained && let Some(owner) = evict(shard, room) {
-            self.peers.send(owner, &PeerMessage::Unfollow { room });
+            self.peers.send(owner, &PeerMessage::Unsubscribe { room });
         }
     }
 
@@ -71,7 +71,7 @@ impl Subscribers {
             if entry.is_idle()
                 && let Some(owner) = evict(&mut shard, room)
             {
-                batches.add(owner, PeerMessage::Unfollow { room });
+                batches.add(owner, PeerMessage::Unsubscribe { room });
                 ended.push((room, owner));
             }
         }

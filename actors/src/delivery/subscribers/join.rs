@@ -250,12 +250,12 @@ impl PendingJoin<'_> {
     /// and before the next broadcast.
     pub(super) fn add(&self, entry: &mut Entry, connection: ConnectionId, command: WorkerCommand) {
         self.subscribers.flush_reactions(self.room, entry);
-        match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.lot) {
+        match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.worker) {
             Some((_, count)) => *count += 1,
             None => {
                 // Most rooms are on one or two workers.
                 entry.workers.reserve_exact(1);
-                entry.workers.push((connection.lot, 1));
+                entry.workers.push((connection.worker, 1));
             }
         }
         self.subscribers.worker_queue(connection).push(command);

@@ -137,7 +137,7 @@ impl Entry {
         metrics().subscriptions_lost.increment(1);
         self.flush_reactions(room, outgoing);
         for (worker, _) in &self.workers {
-            outgoing.add(*worker, WorkerCommand::Lose { room, code: CloseCode::Drain });
+            outgoing.add(*worker, WorkerCommand::CloseSubscribers { room, code: CloseCode::Drain });
         }
         self.removals += 1;
         (self.view, self.receipts) = (None, None);
@@ -147,7 +147,7 @@ impl Entry {
     fn is_idle(&self) -> bool {
         self.workers.is_empty()
             && self.pending_joins == 0
-            && self.remote.as_ref().is_none_or(|remote| remote.subscriptions.followers.is_empty())
+            && self.remote.as_ref().is_none_or(|remote| remote.subscriptions.remote_subscribers.is_empty())
     }
 }
 
@@ -194,7 +194,7 @@ impl Subscribers {
     }
 
     pub fn worker_queue(&self, connection: ConnectionId) -> &WorkerQueue {
-        &self.queues[usize::from(connection.lot)]
+        &self.queues[usize::from(connection.worker)]
     }
     /// Sends an event to a local or remote connection.
     pub fn send(&self, connection: ConnectionId, event: ServerEvent) {
@@ -247,7 +247,7 @@ impl Subscribers {
     pub fn part(&self, room: RoomId, connection: ConnectionId) {
         let mut shard = self.shard(room).lock();
         shard.get_mut(&room).into_iter().for_each(|entry| self.flush_reactions(room, entry));
-        self.worker_queue(connection).push(WorkerCommand::Part { connection, room });
+        self.worker_queue(connection).push(WorkerCommand::Leave { connection, room });
     }
 
     /// Records that `count` of an I/O worker's connections have left the room.
@@ -276,8 +276,9 @@ impl Subscribers {
         let Some(entry) = shard.get_mut(&room) else { return };
         if let Some(remote) = &entry.remote {
             let is_online = matches!(event, ServerEvent::Online(_));
-            for node in remote.subscriptions.followers.iter().filter(|node| !is_online || !remote.subscriptions.has_muted(**node)) {
-                batches.add(*node, PeerMessage::Told { room, event: event.clone(), except: None });
+            for node in remote.subscriptions.remote_subscribers.iter().filter(|node| !is_online || !remote.subscriptions.has_muted(**node))
+            {
+                batches.add(*node, PeerMessage::Ephemeral { room, event: event.clone(), except: None });
             }
         }
         self.push_ephemeral(entry, room, event, None);

@@ -153,9 +153,11 @@ impl Subscribers {
         let Some(entry) = shard.get_mut(&room) else { return };
         let Some(remote) = entry.remote.as_deref_mut() else { return };
         remote.subscriptions.unmute(subscriber);
-        if let Some(view) = entry.view.as_deref().filter(|view| view.online > 0 && remote.subscriptions.followers.contains(&subscriber)) {
+        if let Some(view) =
+            entry.view.as_deref().filter(|view| view.online > 0 && remote.subscriptions.remote_subscribers.contains(&subscriber))
+        {
             let event = ServerEvent::Online(Online { room, count: view.online });
-            self.peers.send(subscriber, &PeerMessage::Told { room, event, except: None });
+            self.peers.send(subscriber, &PeerMessage::Ephemeral { room, event, except: None });
         }
     }
 }

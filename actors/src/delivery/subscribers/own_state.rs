@@ -34,7 +34,7 @@ pub(crate) struct Fetch {
 impl Subscribers {
     /// Locked after a room's shard, and held while a frame is queued, so that both happen in the same order.
     fn sent_state(&self, connection: ConnectionId) -> MutexGuard<'_, SentState> {
-        self.sent_states.lock_at(connection.index as usize + usize::from(connection.lot))
+        self.sent_states.lock_at(connection.index as usize + usize::from(connection.worker))
     }
 
     pub(crate) fn track_connection(&self, connection: ConnectionId, session_slot: SlotId) {

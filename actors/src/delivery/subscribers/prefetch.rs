@@ -54,7 +54,7 @@ pub(crate) enum Omission {
     /// The room may be missing, or too large for a batch, so it is worth a request of its own.
     Refused,
     /// The owner ran out of time or lacks the slot, and must not be given more work.
-    Late,
+    TimedOut,
     /// The owner has no link, or did not respond.
     Unanswered,
 }
@@ -96,14 +96,14 @@ impl Subscribers {
                 match reader.owner(room).filter(|owner| !omitted.contains_key(&(room, *owner))) {
                     None => {}
                     Some(owner) if !linked.contains(&owner) => _ = omitted.insert((room, owner), Omission::Unanswered),
-                    Some(owner) if is_unserved(reader.slot(room)) => _ = omitted.insert((room, owner), Omission::Late),
+                    Some(owner) if is_unserved(reader.slot(room)) => _ = omitted.insert((room, owner), Omission::TimedOut),
                     Some(owner) => batches.entry(owner).or_default().push(self.start_join(room)),
                 }
             }
             let has_asked = !batches.is_empty();
             if has_asked {
                 let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
-                let read_ordinals: FastMap<RoomId, u64> = rooms.iter().map(|entry| (entry.room, entry.mark.ordinal)).collect();
+                let read_ordinals: FastMap<RoomId, u64> = rooms.iter().map(|entry| (entry.room, entry.marker.ordinal)).collect();
                 let fetches: Vec<_> =
                     batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions, &read_ordinals)).collect();
                 let responses = join_all(fetches).await;
@@ -169,7 +169,7 @@ impl Subscribers {
                 tails.push((pending.room, PrefetchedTail { head, after: positions.get(&pending.room).copied(), events, last_mention }));
             }
         }
-        (tails, if started.elapsed() < LATE_RESPONSE { Omission::Refused } else { Omission::Late })
+        (tails, if started.elapsed() < LATE_RESPONSE { Omission::Refused } else { Omission::TimedOut })
     }
 }
 

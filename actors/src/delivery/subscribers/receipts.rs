@@ -23,7 +23,7 @@ pub(super) enum Receipts {
     Loading {
         head: u64,
         events: Vec<Arc<Event>>,
-        marks: Vec<ReadMark>,
+        markers: Vec<ReadMark>,
     },
 }
 
@@ -42,7 +42,7 @@ impl Entry {
         }
         match self.receipts.as_deref_mut() {
             Some(Receipts::Ready(log)) => fresh.iter().for_each(|event| log.apply(event)),
-            Some(Receipts::Loading { events, marks, .. }) if events.len() + marks.len() < WAITING_MAX => {
+            Some(Receipts::Loading { events, markers, .. }) if events.len() + markers.len() < WAITING_MAX => {
                 events.extend(fresh.iter().map(|event| Arc::clone(event)));
             }
             Some(Receipts::Loading { .. }) | None => self.receipts = None,
@@ -65,7 +65,7 @@ impl Subscribers {
         let batch = match entry.receipts.as_deref_mut() {
             None => for_everyone(marks),
             Some(Receipts::Ready(log)) if log.is_loaded() || !is_large => log.record(marks, is_large),
-            Some(Receipts::Loading { marks: waiting, .. }) => {
+            Some(Receipts::Loading { markers: waiting, .. }) => {
                 waiting.extend(marks.into_iter().take(WAITING_MAX.saturating_sub(waiting.len())));
                 return None;
             }
@@ -85,19 +85,19 @@ impl Subscribers {
         };
         let mut shard = self.shard(room).lock();
         let Some(entry) = shard.get_mut(&room) else { return };
-        let (Some(Receipts::Loading { events, marks, .. }), Some((messages, mut stored))) = (take(entry).map(|it| *it), loaded) else {
+        let (Some(Receipts::Loading { events, markers, .. }), Some((messages, mut stored))) = (take(entry).map(|it| *it), loaded) else {
             return;
         };
         // A waiting receipt that is already stored would not count as an advance, and its authors would never get it.
-        let waiting: HashMap<_, _> = marks.iter().map(|mark| (mark.user, (mark.seq, mark.delivered))).collect();
+        let waiting: HashMap<_, _> = markers.iter().map(|mark| (mark.user, (mark.seq, mark.delivered))).collect();
         for mark in &mut stored {
             let Some((seq, delivered)) = waiting.get(&mark.user) else { continue };
             mark.seq = if mark.seq == *seq { 0 } else { mark.seq };
             mark.delivered = if mark.delivered == *delivered { 0 } else { mark.delivered };
         }
         let mut log = ReceiptLog::loaded(messages.iter().chain(events.iter().map(|event| &**event)), stored);
-        for marks in marks.chunks(crate::delivery::relay::MARKERS_MAX) {
-            self.send_receipts(entry, room, log.record(marks.iter().cloned(), true));
+        for markers in markers.chunks(crate::delivery::relay::MARKERS_MAX) {
+            self.send_receipts(entry, room, log.record(markers.iter().cloned(), true));
         }
         entry.receipts = Some(Box::new(Receipts::Ready(log)));
     }

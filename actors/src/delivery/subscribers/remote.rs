@@ -31,11 +31,11 @@ const CATCH_UP_RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Limit of the backoff between attempts to read a slot's room heads.
 const HEADS_RETRY_DELAY_MAX: Duration = Duration::from_secs(1);
 
-/// A node's request to subscribe to a room: its head (`known`), the request ID (`ask`) and its cached view.
+/// A node's request to subscribe to a room: its head (`known`), the request ID (`request_id`) and its cached view.
 #[derive(Clone, Debug, Default)]
 pub struct SubscribeRequest {
     pub known: Option<u64>,
-    pub ask: u64,
+    pub request_id: u64,
     pub view: Option<View>,
 }
 
@@ -64,7 +64,7 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
     });
     for frame in frames {
         let followed = tracer.flags_for(frame.iter().map(|event| event.cmid));
-        let message = PeerMessage::Shown { room, events: frame.iter().map(|event| (***event).clone()).collect(), followed };
+        let message = PeerMessage::Events { room, events: frame.iter().map(|event| (***event).clone()).collect(), followed };
         let message = schema::wire::to_msgpack(&message);
         for node in subscribers {
             peers.send_events(*node, room, message.clone());
@@ -75,13 +75,15 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
 
 pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, to: &RemoteSubscriptions, event: &ServerEvent, except: Option<ConnectionId>) {
     if matches!(event, ServerEvent::Typing(_)) {
-        return peers
-            .broadcast_soon(&to.followers_for(UserFilter::default()), &PeerMessage::Told { room, event: event.clone(), except: None });
+        return peers.broadcast_soon(
+            &to.followers_for(UserFilter::default()),
+            &PeerMessage::Ephemeral { room, event: event.clone(), except: None },
+        );
     }
     let except = except.and_then(|connection| peers.remote_connection(connection));
-    for node in &to.followers {
+    for node in &to.remote_subscribers {
         let except = except.filter(|(connection_node, _)| connection_node == node).map(|(_, connection)| connection);
-        peers.send(*node, &PeerMessage::Told { room, event: event.clone(), except });
+        peers.send(*node, &PeerMessage::Ephemeral { room, event: event.clone(), except });
     }
 }
 
@@ -96,13 +98,13 @@ impl Subscribers {
         request: SubscribeRequest,
     ) -> Result<(), store::Error> {
         let pending = self.start_join(room);
-        let SubscribeRequest { known, ask: request_id, view: remote_view } = request;
+        let SubscribeRequest { known, request_id, view: remote_view } = request;
         loop {
             let state = pending.state();
             if !state.has_view {
                 let view = match &remote_view {
                     // A room's content at a head never changes, so the subscriber's view saves a read. Only its online count may be stale.
-                    Some(view) if reader.head(room, Confirmation::Lately).await? == view.head => Some(View { online: 0, ..view.clone() }),
+                    Some(view) if reader.head(room, Confirmation::Recent).await? == view.head => Some(View { online: 0, ..view.clone() }),
                     _ => reader.view(room).await?,
                 };
                 let Some(view) = view else {
@@ -127,7 +129,7 @@ impl Subscribers {
     pub fn remove_remote_subscriber(&self, room: RoomId, subscriber: NodeId) {
         let mut shard = self.shard(room).lock();
         if let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_mut()) {
-            remote.subscriptions.followers.retain(|node| *node != subscriber);
+            remote.subscriptions.remote_subscribers.retain(|node| *node != subscriber);
             self.release_if_idle(&mut shard, room);
         }
     }
@@ -138,8 +140,8 @@ impl Subscribers {
             let mut shard = shard.lock();
             let mut rooms: Vec<RoomId> = Vec::new();
             for (room, entry) in shard.iter_mut() {
-                if let Some(remote) = entry.remote.as_mut().filter(|remote| remote.subscriptions.followers.contains(&node)) {
-                    remote.subscriptions.followers.retain(|other| *other != node);
+                if let Some(remote) = entry.remote.as_mut().filter(|remote| remote.subscriptions.remote_subscribers.contains(&node)) {
+                    remote.subscriptions.remote_subscribers.retain(|other| *other != node);
                     rooms.push(*room);
                 }
             }
@@ -162,7 +164,7 @@ impl PendingJoin<'_> {
             }
             let events: Vec<&Arc<Event>> = missed.iter().chain(&since).collect();
             send_events((peers, &self.subscribers.tracer), room, &[subscriber], &events);
-            peers.send(subscriber, &PeerMessage::Following { room, view: view.clone().into(), ask: request_id });
+            peers.send(subscriber, &PeerMessage::Subscribed { room, view: view.clone().into(), ask: request_id });
             entry.remote.get_or_insert_default().subscriptions.add_follower(subscriber);
             true
         })
@@ -181,7 +183,7 @@ impl PendingJoin<'_> {
             let request_id = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id()).ok_or(false)?;
             self.subscribers.start_deadline(room, owner);
             if std::mem::replace(&mut remote.sent_request, request_id) != request_id {
-                self.subscribers.peers.send(owner, &PeerMessage::Follow { room, known: None, ask: request_id, view: None });
+                self.subscribers.peers.send(owner, &PeerMessage::Subscribe { room, known: None, ask: request_id, view: None });
             }
             Ok(remote.progress.clone().notified_owned())
         });
@@ -213,10 +215,10 @@ impl Subscribers {
             .filter(|_| is_current_owner)
             .and_then(|entry| Some((entry.on_subscribed(owner, view.head, request_id)?, entry)));
         let Some((action, entry)) = action.filter(|(action, _)| *action != ViewAction::Unwanted) else {
-            self.peers.send(owner, &PeerMessage::Unfollow { room });
+            self.peers.send(owner, &PeerMessage::Unsubscribe { room });
             return shard.get(&room).into_iter().for_each(Entry::wake_joins);
         };
-        if action == ViewAction::Lose {
+        if action == ViewAction::Disconnect {
             let mut outgoing = Outgoing::default();
             entry.disconnect_all(room, &mut outgoing);
             self.push(outgoing);
@@ -248,17 +250,17 @@ impl Subscribers {
         let first = events.first().map(|event| event.seq);
         let request_id = self.next_request_id();
         let action = shard.get_mut(&room).and_then(|entry| entry.on_events(owner, first, request_id)).unwrap_or(EventsAction::Unwanted);
-        if matches!(action, EventsAction::Ask(_)) {
+        if matches!(action, EventsAction::Resubscribe(_)) {
             self.start_deadline(room, owner);
         }
         drop(shard);
         match action {
-            EventsAction::Unwanted => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
-            EventsAction::Ask(known) => {
-                _ = self.peers.send(owner, &PeerMessage::Follow { room, known: Some(known), ask: request_id, view: None })
+            EventsAction::Unwanted => _ = self.peers.send(owner, &PeerMessage::Unsubscribe { room }),
+            EventsAction::Resubscribe(known) => {
+                _ = self.peers.send(owner, &PeerMessage::Subscribe { room, known: Some(known), ask: request_id, view: None })
             }
             // One task receives an owner's messages, so no other broadcast of this room can intervene.
-            EventsAction::Show => {
+            EventsAction::Broadcast => {
                 self.broadcast(room, &events);
                 self.report_pressure(owner);
             }
@@ -304,7 +306,7 @@ impl Subscribers {
     }
     async fn read_missed(&self, reader: &Reader, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
         let Some(broadcast_head) = self.view(room).map(|view| view.head) else { return Ok(Vec::new()) };
-        let head = reader.head(room, Confirmation::Lately).await?;
+        let head = reader.head(room, Confirmation::Recent).await?;
         if head > broadcast_head { reader.events(room, broadcast_head + 1, head).await } else { Ok(Vec::new()) }
     }
 
@@ -332,7 +334,7 @@ fn subscribed_rooms(shard: &mut FastMap<RoomId, Entry>, filter: &impl Fn(RoomId)
 impl Entry {
     /// Builds a subscription request from the local head.
     pub(super) fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
-        PeerMessage::Follow { room, known: self.head(), ask: request_id, view: self.view.as_deref().cloned().map(Into::into) }
+        PeerMessage::Subscribe { room, known: self.head(), ask: request_id, view: self.view.as_deref().cloned().map(Into::into) }
     }
     pub(super) fn head(&self) -> Option<u64> {
         self.view.as_deref().map(|view| view.head)

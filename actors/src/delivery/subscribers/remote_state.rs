@@ -10,7 +10,7 @@ use schema::peer::UserFilter;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.
-    pub followers: Vec<NodeId>,
+    pub remote_subscribers: Vec<NodeId>,
     /// The nodes where no connection displays the room, each with its connected members. A former follower stays until it subscribes again.
     muted: Vec<(NodeId, UserFilter)>,
     /// The remote owner that this node subscribes to.
@@ -27,9 +27,9 @@ pub enum EventsAction {
     /// This node does not subscribe to the sender: unsubscribe.
     Unwanted,
     /// There is a gap: subscribe again from this head.
-    Ask(u64),
+    Resubscribe(u64),
     /// Broadcast the events.
-    Show,
+    Broadcast,
 }
 
 /// How to handle the view that confirms a subscription.
@@ -40,9 +40,9 @@ pub enum ViewAction {
     /// The local view is newer: keep it.
     Keep,
     /// The local view is at the same head or absent: use the owner's.
-    Take,
+    Replace,
     /// The gap is too large to replay: disconnect the room's clients, so that they reconnect and resume.
-    Lose,
+    Disconnect,
 }
 
 impl RemoteSubscriptions {
@@ -54,8 +54,8 @@ impl RemoteSubscriptions {
     }
 
     pub(super) fn add_follower(&mut self, node: NodeId) {
-        if !self.followers.contains(&node) {
-            self.followers.push(node);
+        if !self.remote_subscribers.contains(&node) {
+            self.remote_subscribers.push(node);
         }
         self.unmute(node);
     }
@@ -73,7 +73,7 @@ impl RemoteSubscriptions {
     /// The followers where a connection may display the room, or belong to one of `users`.
     pub(super) fn followers_for(&self, users: UserFilter) -> Vec<NodeId> {
         let is_excluded = |node: &NodeId| self.muted.iter().any(|(other, members)| other == node && !members.intersects(users));
-        self.followers.iter().copied().filter(|node| !is_excluded(node)).collect()
+        self.remote_subscribers.iter().copied().filter(|node| !is_excluded(node)).collect()
     }
 
     /// Starts a subscription for a room that has no local view. Returns the ID of the pending request, which is `request_id` if there was
@@ -91,7 +91,7 @@ impl RemoteSubscriptions {
         self.pending_request = owner.map(|_| request_id);
         self.owner = owner;
         if owner.is_some() {
-            self.followers.clear();
+            self.remote_subscribers.clear();
         }
         owner
     }
@@ -109,9 +109,9 @@ impl RemoteSubscriptions {
         match (local_head, first) {
             (Some(local_head), Some(first)) if first > local_head + 1 => {
                 self.pending_request = Some(request_id);
-                EventsAction::Ask(local_head)
+                EventsAction::Resubscribe(local_head)
             }
-            _ => EventsAction::Show,
+            _ => EventsAction::Broadcast,
         }
     }
 
@@ -123,8 +123,8 @@ impl RemoteSubscriptions {
         self.pending_request = self.pending_request.filter(|pending| request_id != 0 && request_id != *pending);
         match local_head {
             Some(local_head) if local_head > owner_head => ViewAction::Keep,
-            Some(local_head) if local_head < owner_head => ViewAction::Lose,
-            _ => ViewAction::Take,
+            Some(local_head) if local_head < owner_head => ViewAction::Disconnect,
+            _ => ViewAction::Replace,
         }
     }
 
@@ -155,13 +155,13 @@ mod tests {
     fn subscription_is_retried_until_the_owner_confirms_it() {
         let mut state = subscribed_to(A);
         assert_eq!(state.pending_subscription(), Some((A, 1)));
-        assert_eq!(state.on_events(A, Some(4), Some(5), 2), EventsAction::Show);
+        assert_eq!(state.on_events(A, Some(4), Some(5), 2), EventsAction::Broadcast);
         assert_eq!(state.pending_subscription(), Some((A, 1)), "events do not confirm a request");
         assert_eq!(state.on_subscribed(B, Some(5), 5, 1), ViewAction::Unwanted);
         assert_eq!(state.pending_subscription(), Some((A, 1)));
-        assert_eq!(state.on_subscribed(A, Some(5), 5, 1), ViewAction::Take);
+        assert_eq!(state.on_subscribed(A, Some(5), 5, 1), ViewAction::Replace);
         assert_eq!(state.pending_subscription(), None);
-        assert_eq!(state.on_events(A, Some(5), Some(7), 2), EventsAction::Ask(5));
+        assert_eq!(state.on_events(A, Some(5), Some(7), 2), EventsAction::Resubscribe(5));
         assert_eq!(state.pending_subscription(), Some((A, 2)), "a gap starts a new request");
         assert!(state.on_no_room(A));
         assert_eq!(state.pending_subscription(), None);
@@ -173,33 +173,33 @@ mod tests {
     fn response_to_an_older_request_leaves_the_latest_pending() {
         let mut state = subscribed_to(A);
         state.reset(Some(A), 2);
-        assert_eq!(state.on_subscribed(A, Some(5), 5, 1), ViewAction::Take);
+        assert_eq!(state.on_subscribed(A, Some(5), 5, 1), ViewAction::Replace);
         assert_eq!(state.pending_subscription(), Some((A, 2)), "the owner may have dropped the subscription in between");
         assert_eq!(state.subscribe(A, 3), Some(2), "a second join shares the pending request");
-        assert_eq!(state.on_subscribed(A, Some(5), 5, 2), ViewAction::Take);
+        assert_eq!(state.on_subscribed(A, Some(5), 5, 2), ViewAction::Replace);
         assert_eq!(state.pending_subscription(), None);
         state.reset(Some(A), 4);
-        assert_eq!(state.on_subscribed(A, Some(5), 5, 0), ViewAction::Take);
+        assert_eq!(state.on_subscribed(A, Some(5), 5, 0), ViewAction::Replace);
         assert_eq!(state.pending_subscription(), None, "a response without an ID confirms any request");
     }
 
     #[test]
     fn subscriber_broadcasts_contiguous_events_and_disconnects_on_a_gap() {
         let mut state = subscribed_to(A);
-        assert_eq!(state.on_events(A, Some(4), Some(3), 2), EventsAction::Show, "duplicates are skipped");
-        assert_eq!(state.on_events(A, None, Some(9), 2), EventsAction::Show);
+        assert_eq!(state.on_events(A, Some(4), Some(3), 2), EventsAction::Broadcast, "duplicates are skipped");
+        assert_eq!(state.on_events(A, None, Some(9), 2), EventsAction::Broadcast);
         assert_eq!(state.on_events(B, Some(4), Some(5), 2), EventsAction::Unwanted);
         assert_eq!(state.on_subscribed(A, Some(9), 4, 1), ViewAction::Keep);
-        assert_eq!(state.on_subscribed(A, Some(4), 9, 1), ViewAction::Lose);
-        assert_eq!(state.on_subscribed(A, None, 9, 1), ViewAction::Take);
+        assert_eq!(state.on_subscribed(A, Some(4), 9, 1), ViewAction::Disconnect);
+        assert_eq!(state.on_subscribed(A, None, 9, 1), ViewAction::Replace);
     }
 
     #[test]
     fn remote_subscribers_are_retained_until_the_room_moves() {
-        let mut state = RemoteSubscriptions { followers: vec![B], ..RemoteSubscriptions::default() };
+        let mut state = RemoteSubscriptions { remote_subscribers: vec![B], ..RemoteSubscriptions::default() };
         state.reset(None, 3);
-        assert_eq!(state.followers, [B]);
+        assert_eq!(state.remote_subscribers, [B]);
         state.reset(Some(A), 3);
-        assert!(state.followers.is_empty());
+        assert!(state.remote_subscribers.is_empty());
     }
 }

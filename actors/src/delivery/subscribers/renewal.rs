@@ -53,7 +53,7 @@ impl Subscribers {
                 Some(true) => {}
                 Some(false) => _ = shard.remove(&room),
                 // Sent under the lock, so that it cannot overtake a new subscription.
-                None => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
+                None => _ = self.peers.send(owner, &PeerMessage::Unsubscribe { room }),
             }
         }
         self.send_requests(batches);
@@ -81,7 +81,7 @@ impl Subscribers {
                 self.start_deadline(room, owner);
                 batches.add(owner, entry.subscribe_message(room, request_id));
             }
-            Some(owner) if before == Some(owner) => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
+            Some(owner) if before == Some(owner) => _ = self.peers.send(owner, &PeerMessage::Unsubscribe { room }),
             Some(_) => {}
             None => entry.wake_joins(),
         }
@@ -91,11 +91,12 @@ impl Subscribers {
     /// Sends subscription requests. If an owner has too many, the rooms that have been idle for longest wait for the next second.
     fn send_requests(&self, mut batches: MessageBatches) {
         let excess = batches.take_excess(BURST_BYTES_MAX, |message| match message {
-            PeerMessage::Follow { view: Some(view), .. } => Reverse(view.at),
+            PeerMessage::Subscribe { view: Some(view), .. } => Reverse(view.at),
             _ => Reverse(u64::MAX),
         });
         batches.send(&self.peers);
-        let rooms = excess.into_iter().filter_map(|message| if let PeerMessage::Follow { room, .. } = message { Some(room) } else { None });
+        let rooms =
+            excess.into_iter().filter_map(|message| if let PeerMessage::Subscribe { room, .. } = message { Some(room) } else { None });
         self.postponed.lock().extend(rooms);
     }
 

@@ -22,7 +22,7 @@ pub(crate) struct Resubscription {
 
 impl From<Resubscription> for SubscribeRequest {
     fn from(request: Resubscription) -> Self {
-        Self { known: Some(request.view.head), ask: request.request_id, view: Some(request.view) }
+        Self { known: Some(request.view.head), request_id: request.request_id, view: Some(request.view) }
     }
 }
 
@@ -61,7 +61,7 @@ impl Subscribers {
         let mut shard = self.shard(request.room).lock();
         let entry = shard.get_mut(&request.room).filter(|_| reader.owner(request.room).is_none())?;
         let view = entry.view.as_deref().filter(|view| view.head == request.view.head)?;
-        batches.add(request.subscriber, PeerMessage::Following { room: request.room, view: view.clone().into(), ask: request.request_id });
+        batches.add(request.subscriber, PeerMessage::Subscribed { room: request.room, view: view.clone().into(), ask: request.request_id });
         entry.remote.get_or_insert_default().subscriptions.add_follower(request.subscriber);
         Some(view.online)
     }

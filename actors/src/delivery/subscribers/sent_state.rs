@@ -131,10 +131,10 @@ impl SentState {
         let Some(has_changed) = self.update_digests(connection, rooms) else { return Vec::new() };
         let mut frames = Vec::new();
         for entry in rooms {
-            let SessionRoom { room, mark, unread_from, .. } = *entry;
+            let SessionRoom { room, marker, unread_from, .. } = *entry;
             if has_marker(entry) && has_changed[digest_index(room, has_changed.len())] {
-                let mark = ReadMark { user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
-                frames.push(ServerEvent::Read(Read { room, marks: vec![mark] }));
+                let marker = ReadMark { user, seq: marker.seq, delivered: marker.delivered, ordinal: marker.ordinal, unread_from };
+                frames.push(ServerEvent::Read(Read { room, marks: vec![marker] }));
             }
             // An unchanged draft is not sent, because it would overwrite what the user has typed since.
             if self.draft(connection, room) != hash_of_draft(&entry.draft) {
@@ -169,7 +169,7 @@ impl SentState {
         let mut sums = vec![0_u32; digests.len()];
         for entry in rooms.iter().filter(|entry| has_marker(entry)) {
             let sum = &mut sums[digest_index(entry.room, digests.len())];
-            *sum = sum.wrapping_add(hash_of((entry.room, entry.mark.seq, entry.unread_from)) as u32);
+            *sum = sum.wrapping_add(hash_of((entry.room, entry.marker.seq, entry.unread_from)) as u32);
         }
         let sums = sums.into_iter().map(|sum| sum.max(UNKNOWN + 1));
         Some(digests.iter_mut().zip(sums).map(|(digest, sum)| std::mem::replace(digest, sum) != sum).collect())
@@ -191,7 +191,7 @@ impl SentState {
 }
 
 fn has_marker(entry: &SessionRoom) -> bool {
-    entry.mark.seq > 0 || entry.unread_from.is_some()
+    entry.marker.seq > 0 || entry.unread_from.is_some()
 }
 
 fn digest_index(room: RoomId, digests: usize) -> usize {
@@ -215,11 +215,11 @@ mod tests {
 
     use super::*;
 
-    const CONNECTION: ConnectionId = ConnectionId { lot: 0, generation: 0, index: 1 };
+    const CONNECTION: ConnectionId = ConnectionId { worker: 0, generation: 0, index: 1 };
 
     fn room(n: u8, seq: u64, draft: &str) -> SessionRoom {
-        let (room, mark) = (RoomId::from_bytes([n; 16]), ReadMarker { seq, ordinal: seq, delivered: seq });
-        SessionRoom { room, role: Role::Member, since: 1, mark, unread_from: None, mentions: Vec::new(), draft: draft.into() }
+        let (room, marker) = (RoomId::from_bytes([n; 16]), ReadMarker { seq, ordinal: seq, delivered: seq });
+        SessionRoom { room, role: Role::Member, since: 1, marker, unread_from: None, mentions: Vec::new(), draft: draft.into() }
     }
 
     fn synced(rooms: &[SessionRoom]) -> SentState {

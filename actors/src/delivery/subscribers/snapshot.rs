@@ -17,7 +17,7 @@ use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::history::{View, finish};
 
 /// Totals alone cost each viewer a write, so they go out on every second tick of the relay.
-const ALONE_INTERVAL: Duration = Duration::from_millis(400);
+const TOTALS_ONLY_INTERVAL: Duration = Duration::from_millis(400);
 /// Before another event they cost only bytes.
 const SHARED_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -124,7 +124,7 @@ impl Entry {
     /// Called on a tick.
     pub(super) fn announce_totals(&mut self, room: RoomId, outgoing: &mut Outgoing) {
         if let Some(audience) = self.audience.as_deref_mut()
-            && audience.are_totals_due(ALONE_INTERVAL)
+            && audience.are_totals_due(TOTALS_ONLY_INTERVAL)
             && let Some(frame) = audience.reaction_totals(room, true)
         {
             self.send_to_viewers(room, frame, outgoing);

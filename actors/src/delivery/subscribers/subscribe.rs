@@ -97,7 +97,7 @@ impl PendingJoin<'_> {
             }
             let is_current = audience.confirmed_at.is_some_and(|at| at + CONFIRMATION_TTL >= arrived);
             let Some(view) = entry.view.as_deref().filter(|_| is_admitted && is_current && audience.is_ready()) else {
-                return Step::Refresh(Confirmation::Lately);
+                return Step::Refresh(Confirmation::Recent);
             };
             // The client may have been ahead on another node. Only a verified head proves that its position does not exist.
             if after.is_some_and(|after| after > view.head) && audience.verified_at.is_none_or(|at| at < arrived) {
@@ -108,7 +108,7 @@ impl PendingJoin<'_> {
             }
             audience.used_at = arrived;
             let Some(subscribed) = first_frame(audience, room, view, entry.viewers, after, node) else {
-                return Step::Refresh(Confirmation::Lately);
+                return Step::Refresh(Confirmation::Recent);
             };
             let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("the audience builds a `subscribed` frame") };
             let start = frame.start;
@@ -140,7 +140,7 @@ impl PendingJoin<'_> {
 
     /// Returns false if the room's subscription was lost meanwhile. A closed room gets no window.
     async fn load_window(&self, reader: &Reader) -> Result<bool, store::Error> {
-        let begun = self.with_audience(|audience, view| match view {
+        let started = self.with_audience(|audience, view| match view {
             Some(view) if !audience.is_ready() => {
                 audience.stream = Stream::Loading(Vec::new());
                 audience.wants_options = false;
@@ -148,7 +148,7 @@ impl PendingJoin<'_> {
             }
             _ => Err(audience.is_ready()),
         });
-        let view = match begun {
+        let view = match started {
             Ok(view) => view,
             Err(is_ready) => return Ok(is_ready),
         };

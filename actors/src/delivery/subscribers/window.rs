@@ -33,7 +33,7 @@ pub struct Window {
     pub summary: Summary,
     messages: BTreeMap<u64, Arc<Event>>,
     /// The latest annotations of `messages`, by [`Event::annotation_key`].
-    marks: BTreeMap<(u64, Vec<u8>), Arc<Event>>,
+    annotations: BTreeMap<(u64, Vec<u8>), Arc<Event>>,
     ordinal: u64,
     /// Invariant: every viewer has the names of the authors of the last `RECENT_MESSAGES` messages, or gets them once they are read.
     authors: HashMap<UserId, KnownAuthor>,
@@ -138,16 +138,16 @@ impl Window {
                 let dropped: HashSet<u64> = self.messages.keys().copied().chain(logged).filter(|seq| seq <= through).collect();
                 dropped.into_iter().for_each(|target| self.delete(target));
             }
-            (EventBody::React { on: false, .. } | EventBody::Pin { on: false, .. }, Some(key)) => _ = self.marks.remove(&key),
-            (EventBody::React { .. }, Some(key)) if self.marks.len() >= REACTIONS_MAX && self.messages.contains_key(&key.0) => {
+            (EventBody::React { on: false, .. } | EventBody::Pin { on: false, .. }, Some(key)) => _ = self.annotations.remove(&key),
+            (EventBody::React { .. }, Some(key)) if self.annotations.len() >= REACTIONS_MAX && self.messages.contains_key(&key.0) => {
                 // Reactions to older messages make way.
-                let older = self.marks.range(..(key.0, Vec::new())).find(|(_, mark)| matches!(mark.body, EventBody::React { .. }));
+                let older = self.annotations.range(..(key.0, Vec::new())).find(|(_, mark)| matches!(mark.body, EventBody::React { .. }));
                 if let Some(older) = older.map(|(key, _)| key.clone()) {
-                    self.marks.remove(&older);
-                    self.marks.insert(key, event.clone());
+                    self.annotations.remove(&older);
+                    self.annotations.insert(key, event.clone());
                 }
             }
-            (_, Some(key)) if self.messages.contains_key(&key.0) => _ = self.marks.insert(key, event.clone()),
+            (_, Some(key)) if self.messages.contains_key(&key.0) => _ = self.annotations.insert(key, event.clone()),
             _ => {}
         }
     }
@@ -157,7 +157,7 @@ impl Window {
         if self.messages.len() > MESSAGES_MAX
             && let Some((oldest, _)) = self.messages.pop_first()
         {
-            self.marks.retain(|(target, _), _| *target != oldest);
+            self.annotations.retain(|(target, _), _| *target != oldest);
         }
         let author = self.authors.entry(event.user).or_insert(KnownAuthor { ordinal: 0, name: None, requested_at: 0 });
         let previous = std::mem::replace(&mut author.ordinal, event.ordinal);
@@ -181,7 +181,7 @@ impl Window {
     }
 
     fn delete(&mut self, target: u64) {
-        self.marks.retain(|(annotated, _), _| *annotated != target);
+        self.annotations.retain(|(annotated, _), _| *annotated != target);
         let author = self.messages.remove(&target).map(|message| message.user);
         self.all.erase(target);
         let author = author.or(self.others.erase(target));
@@ -204,7 +204,7 @@ impl Window {
         let mut messages: Vec<Event> = self.latest_messages().map(|message| Event::clone(message)).collect();
         messages.reverse();
         let first = messages.first().map_or(u64::MAX, |message| message.seq);
-        let mut marks: Vec<Event> = self.marks.range((first, Vec::new())..).map(|(_, mark)| Event::clone(mark)).collect();
+        let mut marks: Vec<Event> = self.annotations.range((first, Vec::new())..).map(|(_, mark)| Event::clone(mark)).collect();
         marks.sort_by_key(|mark| mark.seq);
         (messages, marks)
     }

@@ -35,7 +35,7 @@ pub struct Projector {
     pub reader: Reader,
     pub journal: Arc<dyn Journal>,
     /// Wakes the projector. A slot notifies it when its tail grows long.
-    pub bell: Arc<Notify>,
+    pub projector_wakeup: Arc<Notify>,
     pub config: Config,
     /// Called after a slot's watermark has risen.
     pub projected: Box<dyn Fn(SlotId, u64) + Send + Sync>,
@@ -70,12 +70,12 @@ impl Projector {
     async fn run_rounds(&self) {
         loop {
             // A wake-up from during the last run is usually stale. A tail that is still long repeats it with its next append.
-            self.bell.notified().now_or_never();
+            self.projector_wakeup.notified().now_or_never();
             self.wait_for_work().await;
             let mut pacing = Pacing::default();
             if !self.has_backlog() {
                 self.wait_for_run().await;
-                pacing = Pacing(Some(Instant::now() + self.config.project_calmly));
+                pacing = Pacing(Some(Instant::now() + self.config.projection_pacing));
             }
             let ends = self.last_blocks(self.healthy_slots());
             // A failure is recorded on the slots of its round.
@@ -95,11 +95,11 @@ impl Projector {
 
     /// Lets events collect until a tail is long, traffic is low, or `BUSY_WAIT_MAX` has passed.
     async fn wait_for_run(&self) {
-        let (delay_min, wait_max) = self.config.project_every;
+        let (delay_min, wait_max) = self.config.projection_interval;
         let started = Instant::now();
         let mut events = 0;
         tokio::time::sleep(delay_min).await;
-        while tokio::time::timeout(wait_max, self.bell.notified()).await.is_err() {
+        while tokio::time::timeout(wait_max, self.projector_wakeup.notified()).await.is_err() {
             let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.reader.slot_tail(slot).events()).sum());
             if events < before + BUSY_EVENTS || started.elapsed() >= BUSY_WAIT_MAX || self.has_backlog() {
                 return;

@@ -47,7 +47,7 @@ impl Core {
                 self.in_flight = Some(InFlight { append, events, bytes });
             }
             Err(Error::ReadOnly(_)) => self.stop(Stop::ReadOnly, effects),
-            Err(error) => self.stop(Stop::Broken(error), effects),
+            Err(error) => self.stop(Stop::Internal(error), effects),
         }
     }
 

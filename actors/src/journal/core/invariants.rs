@@ -43,7 +43,7 @@ impl Core {
             }
             Effect::Fence { epoch } => assert_eq!(*epoch, self.epoch, "an activation fences only with its own epoch"),
             Effect::Stopped(_) => assert_eq!(self.mode, Mode::Stopped, "a stopped activation takes no more input"),
-            Effect::ReadWatermark | Effect::ReadTail { .. } | Effect::Again(_) => {}
+            Effect::ReadWatermark | Effect::ReadTail { .. } | Effect::Retry(_) => {}
         }
     }
 }

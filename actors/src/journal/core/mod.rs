@@ -58,10 +58,10 @@ pub enum Effect {
     /// `again` marks an identical retry, which must be sent after a backoff.
     Append {
         append: Append,
-        again: bool,
+        is_retry: bool,
     },
     /// Retry this takeover step after a backoff.
-    Again(Box<Effect>),
+    Retry(Box<Effect>),
     /// The takeover is complete. `tail` holds the blocks above the watermark.
     Serving {
         watermark: u64,
@@ -86,7 +86,7 @@ pub enum Stop {
         epoch: u64,
     },
     ReadOnly,
-    Broken(Error),
+    Internal(Error),
 }
 
 #[derive(Debug, PartialEq, Eq)]

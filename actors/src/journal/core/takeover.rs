@@ -56,7 +56,7 @@ impl Core {
         let slot = self.slot.0;
         let reason =
             format!("the journal of slot {slot} has gone backwards: it ends at block {head}, but {acknowledged} were acknowledged");
-        self.stop(Stop::Broken(Error::Corrupt(reason)), effects);
+        self.stop(Stop::Internal(Error::Corrupt(reason)), effects);
     }
 
     pub(super) fn on_tail_read(&mut self, result: Result<Vec<(u64, Block)>, Error>, effects: &mut Vec<Effect>) {
@@ -86,7 +86,7 @@ impl Core {
     /// fresh watermark. A second miss means that the block is lost.
     fn on_missing_block(&mut self, effects: &mut Vec<Effect>) {
         if std::mem::replace(&mut self.has_refenced, true) {
-            return self.stop(Stop::Broken(Error::MissingBlock { slot: self.slot.0, block: self.head + 1 }), effects);
+            return self.stop(Stop::Internal(Error::MissingBlock { slot: self.slot.0, block: self.head + 1 }), effects);
         }
         self.replayed.clear();
         self.tail.clear();
@@ -106,8 +106,8 @@ impl Core {
 
     fn on_takeover_error(&mut self, error: Error, step: Effect, effects: &mut Vec<Effect>) {
         match error {
-            Error::Unknown(_) | Error::ReadOnly(_) => effects.push(Effect::Again(Box::new(step))),
-            other => self.stop(Stop::Broken(other), effects),
+            Error::Unknown(_) | Error::ReadOnly(_) => effects.push(Effect::Retry(Box::new(step))),
+            other => self.stop(Stop::Internal(other), effects),
         }
     }
 }

@@ -41,8 +41,8 @@ impl Actor for Supervisor {
         state: &mut State,
     ) -> Result<(), ActorProcessingErr> {
         match event {
-            SupervisionEvent::ActorFailed(cell, why) => {
-                tracing::error!(%why, "slot actor failed; restarting it");
+            SupervisionEvent::ActorFailed(cell, reason) => {
+                tracing::error!(%reason, "slot actor failed; restarting it");
                 state.replace(&myself, &cell).await?;
             }
             SupervisionEvent::ActorTerminated(cell, _, _) => state.replace(&myself, &cell).await?,

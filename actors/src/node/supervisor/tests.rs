@@ -28,9 +28,9 @@ async fn node_with(store: &SimStore, worker_queues: Vec<WorkerQueue>) -> Node {
     Node::start(config, Arc::new(store.clone()), Arc::new(store.clone()), worker_queues).await.unwrap()
 }
 
-fn submit(node: &Node, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, RequestError>> {
+fn submit(node: &Node, header: RequestHeader, command: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, RequestError>> {
     let (sender, receiver) = oneshot::channel();
-    node.submit([Submission { user: UserId::default(), header: order, act, destination: Destination::Caller(sender) }]);
+    node.submit([Submission { user: UserId::default(), header, command, destination: Destination::Caller(sender) }]);
     receiver
 }
 
@@ -41,9 +41,9 @@ async fn break_room(node: &Node, room: RoomId) -> impl Fn() {
     move || services.rooms.send_to_room(room, RoomMessage::Applied(vec![first.clone()]))
 }
 
-async fn execute(node: &Node, order: RequestHeader, act: RoomCommand) -> Result<rest::Committed, ErrorCode> {
+async fn execute(node: &Node, order: RequestHeader, command: RoomCommand) -> Result<rest::Committed, ErrorCode> {
     loop {
-        match submit(node, order, act.clone()).await.unwrap() {
+        match submit(node, order, command.clone()).await.unwrap() {
             Ok(committed) => return Ok(committed),
             Err(refusal) if refusal.code.is_temporary() => tokio::task::yield_now().await,
             Err(refusal) => return Err(refusal.code),
@@ -114,7 +114,7 @@ async fn waiters_are_released_when_a_slot_moves_during_takeover() {
     let node = node(&store).await;
     let (slot, wait_until_serving) = (SlotId(0), || {
         let (sender, receiver) = oneshot::channel();
-        node.services.router.slot(SlotId(0)).cast(SlotMessage::WhenServing(sender)).unwrap();
+        node.services.router.slot(SlotId(0)).cast(SlotMessage::WaitUntilServing(sender)).unwrap();
         receiver
     });
     store.stall_reads(true);
@@ -161,7 +161,7 @@ async fn events_submitted_directly_to_a_later_activation_are_not_journaled() {
     table.slots[usize::from(slot.0)].grant += 1;
     assert!(node.services.ring.update(table));
     // The slot runs first and starts its next activation. The room handles the request before it learns of that.
-    node.services.router.slot(slot).cast(SlotMessage::Placed { before: node.services.ring.node() }).unwrap();
+    node.services.router.slot(slot).cast(SlotMessage::PlacementChanged { before: node.services.ring.node() }).unwrap();
     let lost = submit(&node, header(room, 1), post("of an activation that has ended"));
     assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
     assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
@@ -227,7 +227,7 @@ async fn committed_event_is_broadcast_although_its_room_failed() {
     let node = node_with(&store, vec![worker_queue.clone()]).await;
     let room = create_group(&node).await;
     let break_room = break_room(&node, room).await;
-    let connection = ConnectionId { lot: 0, generation: 0, index: 1 };
+    let connection = ConnectionId { worker: 0, generation: 0, index: 1 };
     let joined = node.services.subscribers.join(&node.services.reader, (UserId::default(), 0), room, connection);
     assert!(joined.await.unwrap().is_some());
     store.set_faults(|op| if matches!(op, Op::Append(_)) { Fault::Slow } else { Fault::None });

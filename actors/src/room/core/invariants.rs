@@ -18,10 +18,10 @@ impl Core {
     /// Durable before visible.
     fn is_allowed(&self, effect: &Effect) -> bool {
         match effect {
-            Effect::Answer { outcome: Outcome::Landed { seq, .. }, .. } => *seq <= self.applied,
-            Effect::Show(events) => events.iter().all(|event| event.seq <= self.applied),
+            Effect::Respond { outcome: Outcome::Committed { seq, .. }, .. } => *seq <= self.applied,
+            Effect::Broadcast(events) => events.iter().all(|event| event.seq <= self.applied),
             Effect::Submit(event) => event.seq > self.applied,
-            Effect::Answer { .. } | Effect::Learn { .. } => true,
+            Effect::Respond { .. } | Effect::Fetch { .. } => true,
         }
     }
 

@@ -20,7 +20,7 @@ impl UndecidedRequest {
     }
     /// Whether `other` is a retry of this request: identical except for its per-connection ID.
     pub fn is_same_request(&self, other: &RoomRequest) -> bool {
-        self.request.order == RequestHeader { id: self.request.order.id, ..other.order } && self.request.act == other.act
+        self.request.header == RequestHeader { id: self.request.header.id, ..other.header } && self.request.command == other.command
     }
     pub fn tokens(&self) -> impl Iterator<Item = u64> {
         std::iter::once(self.request.token).chain(self.retries.iter().copied())

@@ -26,7 +26,7 @@ pub struct Deadline {
 struct Wait {
     /// Counts ticks, so a pause of this process counts as one second.
     seconds: u32,
-    excused_ticks: u32,
+    uncounted_ticks: u32,
     last_request: u64,
 }
 
@@ -68,13 +68,13 @@ impl Deadline {
         self.unlinked_seconds = if owner == OwnerState::Unlinked { self.unlinked_seconds + 1 } else { 0 };
         let Some(wait) = &mut self.wait else {
             if std::mem::take(&mut self.has_new_request) || owner == OwnerState::Unlinked {
-                self.wait = Some(Wait { seconds: 0, excused_ticks: 0, last_request });
+                self.wait = Some(Wait { seconds: 0, uncounted_ticks: 0, last_request });
             }
             return None;
         };
         if owner == OwnerState::Late {
-            wait.excused_ticks += 1;
-            if !wait.excused_ticks.is_multiple_of(LATE_SLOWDOWN) {
+            wait.uncounted_ticks += 1;
+            if !wait.uncounted_ticks.is_multiple_of(LATE_SLOWDOWN) {
                 return None;
             }
         }

@@ -90,18 +90,18 @@ struct Slot {
     queue: VecDeque<Job>,
     running: usize,
     started_ms: u64,
-    trouble: Option<Trouble>,
+    failure: Option<SlotFailure>,
 }
 
 #[derive(Debug, Default)]
-struct Trouble {
+struct SlotFailure {
     since_ms: u64,
     retry_ms: u64,
     delay_ms: u64,
     is_unserved: bool,
 }
 
-impl Trouble {
+impl SlotFailure {
     fn since(since_ms: u64) -> Self {
         Self { since_ms, ..Self::default() }
     }
@@ -109,11 +109,11 @@ impl Trouble {
 
 impl Slot {
     fn is_ready(&self, now_ms: u64, may_try: impl FnOnce() -> bool) -> bool {
-        self.trouble.as_ref().is_none_or(|trouble| self.running == 0 && now_ms >= trouble.retry_ms && may_try())
+        self.failure.as_ref().is_none_or(|trouble| self.running == 0 && now_ms >= trouble.retry_ms && may_try())
     }
 
     fn has_failed_for(&self, duration_ms: u64, now_ms: u64) -> bool {
-        self.trouble.as_ref().is_some_and(|trouble| now_ms >= trouble.since_ms + duration_ms)
+        self.failure.as_ref().is_some_and(|trouble| now_ms >= trouble.since_ms + duration_ms)
     }
 
     fn mark_stale_jobs(&self, jobs: &mut HashMap<Job, Entry>, now_ms: u64) {
@@ -142,7 +142,7 @@ impl Jobs {
 
     /// Adds a job for a slot that the caller has just found unavailable.
     pub fn add_after_failure(&mut self, slot: SlotId, job: Job, now_ms: u64) {
-        self.slots.entry(slot).or_insert_with(|| Slot { trouble: Some(Trouble::since(now_ms)), ..Slot::default() });
+        self.slots.entry(slot).or_insert_with(|| Slot { failure: Some(SlotFailure::since(now_ms)), ..Slot::default() });
         self.add(slot, job, Details::default());
     }
 
@@ -152,14 +152,14 @@ impl Jobs {
 
     /// Whether other work should not wait for the slot's owner.
     pub fn is_unserved(&self, slot: SlotId) -> bool {
-        self.slots.get(&slot).and_then(|slot| slot.trouble.as_ref()).is_some_and(|trouble| trouble.is_unserved)
+        self.slots.get(&slot).and_then(|slot| slot.failure.as_ref()).is_some_and(|trouble| trouble.is_unserved)
     }
 
     /// The matching slots have a new owner or a new link, so their next attempt need not wait.
     pub fn on_new_route(&mut self, is_affected: impl Fn(SlotId) -> bool, now_ms: u64) {
-        for (_, slot) in self.slots.iter_mut().filter(|(id, slot)| slot.trouble.is_some() && is_affected(**id)) {
+        for (_, slot) in self.slots.iter_mut().filter(|(id, slot)| slot.failure.is_some() && is_affected(**id)) {
             slot.mark_stale_jobs(&mut self.jobs, now_ms);
-            slot.trouble = Some(Trouble::since(now_ms));
+            slot.failure = Some(SlotFailure::since(now_ms));
         }
     }
 
@@ -183,7 +183,7 @@ impl Jobs {
                 let slot = self.slots.entry(*id).or_default();
                 slot.running += 1;
                 slot.started_ms = now_ms;
-                tried.extend(owner_of(*id).filter(|owner| slot.trouble.is_some() && !tried.contains(owner)));
+                tried.extend(owner_of(*id).filter(|owner| slot.failure.is_some() && !tried.contains(owner)));
             }
             entry.is_running = true;
             self.running += 1;
@@ -205,9 +205,9 @@ impl Jobs {
             slot.running -= 1;
             match verdict_for(id) {
                 Verdict::Skipped => {}
-                Verdict::Done => slot.trouble = None,
+                Verdict::Done => slot.failure = None,
                 verdict => {
-                    let trouble = slot.trouble.get_or_insert(Trouble::since(started_ms));
+                    let trouble = slot.failure.get_or_insert(SlotFailure::since(started_ms));
                     trouble.delay_ms = BACKOFF_MS.after(trouble.delay_ms);
                     trouble.retry_ms = now_ms + trouble.delay_ms;
                     trouble.is_unserved = verdict == Verdict::Unserved;
@@ -228,7 +228,7 @@ impl Jobs {
 
     /// When a backoff ends next.
     pub fn next_retry_ms(&self, now_ms: u64) -> Option<u64> {
-        let troubles = self.slots.values().filter_map(|slot| slot.trouble.as_ref());
+        let troubles = self.slots.values().filter_map(|slot| slot.failure.as_ref());
         troubles.map(|trouble| trouble.retry_ms).filter(|retry_ms| *retry_ms > now_ms).min()
     }
 
@@ -237,10 +237,10 @@ impl Jobs {
         let mut abandoned = Vec::new();
         self.slots.retain(|id, slot| {
             if owner_of(*id).is_none() {
-                slot.trouble.get_or_insert(Trouble::since(now_ms));
+                slot.failure.get_or_insert(SlotFailure::since(now_ms));
             }
             if slot.running > 0 && now_ms >= slot.started_ms + REFUSAL_MS {
-                slot.trouble.iter_mut().for_each(|trouble| trouble.is_unserved = false);
+                slot.failure.iter_mut().for_each(|trouble| trouble.is_unserved = false);
             }
             let is_overdue = slot.has_failed_for(ABANDON_MS, now_ms);
             let mut listed = HashSet::new();

@@ -204,29 +204,31 @@ impl Ledger {
 pub fn changes_of(message: &PeerMessage, visit: &mut dyn FnMut(TopicChange)) {
     use TopicChange::{Request, Update};
     match message {
-        PeerMessage::Follow { room, .. } | PeerMessage::Unfollow { room } => visit(Request(Topic::Room(*room))),
-        PeerMessage::Following { room, .. }
+        PeerMessage::Subscribe { room, .. } | PeerMessage::Unsubscribe { room } => visit(Request(Topic::Room(*room))),
+        PeerMessage::Subscribed { room, .. }
         | PeerMessage::NoRoom { room }
-        | PeerMessage::Shown { room, .. }
-        | PeerMessage::Told { room, event: ServerEvent::Online(_) | ServerEvent::Typing(_), .. } => visit(Update(Topic::Room(*room))),
+        | PeerMessage::Events { room, .. }
+        | PeerMessage::Ephemeral { room, event: ServerEvent::Online(_) | ServerEvent::Typing(_), .. } => visit(Update(Topic::Room(*room))),
         // The owner answers the subscriber's share with the total.
-        PeerMessage::Told { room, event: ServerEvent::Viewers(_), .. } => visit(Update(Topic::Viewers(*room))),
+        PeerMessage::Ephemeral { room, event: ServerEvent::Viewers(_), .. } => visit(Update(Topic::Viewers(*room))),
         PeerMessage::Online { room, .. } => visit(Request(Topic::Online(*room))),
         PeerMessage::Viewers { room, .. } => visit(Request(Topic::Viewers(*room))),
         PeerMessage::Receipt { room, .. } => visit(Request(Topic::Receipts(*room))),
         PeerMessage::Watch { users } | PeerMessage::Unwatch { users } => users.iter().for_each(|user| visit(Request(Topic::Status(*user)))),
-        PeerMessage::Seen { user, .. } => visit(Update(Topic::Status(*user))),
-        PeerMessage::Marked { user, .. } | PeerMessage::Said { user, .. } => visit(Request(Topic::Session(*user))),
+        PeerMessage::Presence { user, .. } => visit(Update(Topic::Status(*user))),
+        PeerMessage::ReadMarker { user, .. } | PeerMessage::ClientEvent { user, .. } => visit(Request(Topic::Session(*user))),
         PeerMessage::Detached { user, connection } => visit(Request(Topic::Detached(*user, *connection))),
-        PeerMessage::Enter { user, .. } | PeerMessage::Exit { user, .. } => visit(Update(Topic::Session(*user))),
+        PeerMessage::SubscribeConnections { user, .. } | PeerMessage::UnsubscribeConnections { user, .. } => {
+            visit(Update(Topic::Session(*user)))
+        }
         PeerMessage::Send { connection, .. } => visit(Update(Topic::Connection(*connection))),
         // Their senders keep these, and resend or fail them on a new link.
-        PeerMessage::Requests { .. } | PeerMessage::Answered { .. } | PeerMessage::Changed { .. } => {}
+        PeerMessage::Requests { .. } | PeerMessage::Outcomes { .. } | PeerMessage::Changed { .. } => {}
         // A renewal would not bring these back.
         PeerMessage::Begin { .. }
         | PeerMessage::End {}
-        | PeerMessage::Told { .. }
-        | PeerMessage::Awake { .. }
+        | PeerMessage::Ephemeral { .. }
+        | PeerMessage::RoomHandover { .. }
         | PeerMessage::Typing { .. }
         | PeerMessage::Signal { .. }
         | PeerMessage::Receipts { .. }

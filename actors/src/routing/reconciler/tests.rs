@@ -20,7 +20,7 @@ fn room(n: u16) -> RoomId {
 
 enum Message {
     Begin(Position),
-    Follow(RoomId),
+    Subscribe(RoomId),
     Unfollow(RoomId),
     Head(RoomId, u64),
     Extra(ExtraMessage),
@@ -42,7 +42,7 @@ impl Process {
     fn send(&mut self, message: Message) {
         self.ledger.count_sent();
         match &message {
-            Message::Follow(room) | Message::Unfollow(room) => self.ledger.log(TopicChange::Request(Topic::Room(*room))),
+            Message::Subscribe(room) | Message::Unfollow(room) => self.ledger.log(TopicChange::Request(Topic::Room(*room))),
             Message::Head(room, _) => self.ledger.log(TopicChange::Update(Topic::Room(*room))),
             Message::Extra(ExtraMessage::Renew { topics }) => topics.iter().for_each(|topic| self.ledger.log(TopicChange::Update(*topic))),
             _ => {}
@@ -55,7 +55,7 @@ impl Process {
             let rooms = if let Topic::Room(room) = topic { vec![room] } else { self.views.keys().copied().collect() };
             self.renewals += rooms.len();
             for room in rooms {
-                self.send(if self.views.contains_key(&room) { Message::Follow(room) } else { Message::Unfollow(room) });
+                self.send(if self.views.contains_key(&room) { Message::Subscribe(room) } else { Message::Unfollow(room) });
             }
         }
     }
@@ -85,7 +85,7 @@ impl Process {
             return self.send(Message::Unfollow(room));
         }
         self.views.insert(room, u64::MAX);
-        self.send(Message::Follow(room));
+        self.send(Message::Subscribe(room));
     }
 
     fn receive(&mut self, message: Message, now_ms: u64) {
@@ -97,7 +97,7 @@ impl Process {
                 self.ledger.on_begin(position, now_ms).inspect(|_| self.followed.clear());
                 self.resync(now_ms);
             }
-            Message::Follow(room) => {
+            Message::Subscribe(room) => {
                 self.followed.insert(room);
                 self.send(Message::Head(room, self.heads.get(&room).copied().unwrap_or(0)));
             }
@@ -224,7 +224,7 @@ fn too_many_changes_renew_everything_and_the_most_fit_in_a_frame() {
     assert!(pair.processes[0].ledger.position(0).changes.len() < 10);
     pair.settle();
 
-    let connection = ConnectionId { lot: 1_023, generation: u16::MAX, index: u32::MAX };
+    let connection = ConnectionId { worker: 1_023, generation: u16::MAX, index: u32::MAX };
     let changes = vec![(TopicChange::Request(Topic::Detached(UserId::default(), connection)), u64::MAX); CHANGES_MAX];
     let position = Position { process: u64::MAX, sent: u64::MAX, outage_ms: u64::MAX, changes };
     assert!(position.into_begin().len() < 2 * crate::routing::FRAME_BYTES - 1_024);
@@ -246,7 +246,7 @@ fn owner_of(slot: SlotId) -> Option<NodeId> {
 }
 
 fn join(index: u32) -> Job {
-    Job::Join(ConnectionId { lot: 0, generation: 0, index })
+    Job::Join(ConnectionId { worker: 0, generation: 0, index })
 }
 
 /// Two jobs complete in each step of 10 ms. Half of the slots fail until `healed_ms`. Returns when the jobs of the other slots were done,

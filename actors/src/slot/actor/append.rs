@@ -84,7 +84,7 @@ impl State {
             }
         });
         if self.core.tail_events() >= PROJECTOR_WAKEUP_EVENTS {
-            self.ctx.bell.notify_one();
+            self.ctx.projector_wakeup.notify_one();
         }
     }
 }
@@ -112,7 +112,7 @@ fn start_append(ctx: &Arc<SlotContext>, shared: Weak<SharedState>, activation: u
 }
 
 async fn reserve(ctx: &SlotContext, bytes: usize) -> Reservation {
-    ctx.bell.notify_one();
+    ctx.projector_wakeup.notify_one();
     ctx.reader.tail_budget().reserve(bytes, ctx.config.node_tail_bytes_max).await
 }
 

@@ -131,7 +131,7 @@ impl Update<'_> {
         let Locked { state, effects, .. } = &mut *self.locked;
         for effect in effects.drain(..) {
             match effect {
-                Effect::Append { append, again: false } => {
+                Effect::Append { append, is_retry: false } => {
                     state.start_gap(append.batch);
                     state.append(append, None, 0);
                 }

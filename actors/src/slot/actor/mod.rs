@@ -114,9 +114,9 @@ impl Actor for SlotActor {
             SlotMessage::Submit { activation, from, room, events } if activation == state.activation && state.is_active(room, from) => {
                 state.step(&myself, Input::Submit(events)).await;
             }
-            SlotMessage::Appended { activation, answer, reserved } if activation == state.activation => {
+            SlotMessage::Appended { activation, result, reserved } if activation == state.activation => {
                 state.reservation = Some(reserved);
-                state.step(&myself, Input::Appended(answer)).await;
+                state.step(&myself, Input::Appended(result)).await;
                 // A retry has taken the reservation over. After a commit, the tail counts the bytes instead.
                 state.reservation = None;
             }
@@ -142,17 +142,19 @@ impl Actor for SlotActor {
                 Box::pin(state.take_over_or_release(&myself, grant)).await;
             }
             SlotMessage::Restart { .. } => {}
-            SlotMessage::Placed { before } => Box::pin(state.on_table_change(&myself, before)).await,
+            SlotMessage::PlacementChanged { previous_owner } => Box::pin(state.on_table_change(&myself, previous_owner)).await,
             // Another node owns the slot now.
-            SlotMessage::WhenServing(answer) if state.grant.is_none() => drop(answer.send(Ok(()))),
-            SlotMessage::WhenServing(answer) if state.core.is_serving() && state.catch_up.is_none() => drop(answer.send(Ok(()))),
-            SlotMessage::WhenServing(answer) => match state.halt_reason().cloned() {
-                Some(reason) => drop(answer.send(Err(reason))),
-                None => state.serving_waiters.push(answer),
+            SlotMessage::WaitUntilServing(result) if state.grant.is_none() => drop(result.send(Ok(()))),
+            SlotMessage::WaitUntilServing(result) if state.core.is_serving() && state.catch_up.is_none() => drop(result.send(Ok(()))),
+            SlotMessage::WaitUntilServing(result) => match state.halt_reason().cloned() {
+                Some(reason) => drop(result.send(Err(reason))),
+                None => state.serving_waiters.push(result),
             },
             // The caller has a newer table, which this node will receive soon.
-            SlotMessage::WhenLeft { grant, answer } if state.grant == Some(grant) => drop(answer.send(state.sessions_stopping.subscribe())),
-            SlotMessage::WhenLeft { answer, .. } => drop(answer.send(state.sessions_stopped.clone())),
+            SlotMessage::WaitUntilReleased { grant, answer: result } if state.grant == Some(grant) => {
+                drop(result.send(state.sessions_stopping.subscribe()))
+            }
+            SlotMessage::WaitUntilReleased { answer: result, .. } => drop(result.send(state.sessions_stopped.clone())),
         }
         guard.finish();
         Ok(())
@@ -167,8 +169,8 @@ impl Actor for SlotActor {
         let mut guard = shared.lock_for(None).await?;
         let state = guard.state();
         match event {
-            SupervisionEvent::ActorFailed(cell, why) => {
-                tracing::error!(slot = state.slot.0, %why, "room or session actor failed; it restarts on the next request");
+            SupervisionEvent::ActorFailed(cell, reason) => {
+                tracing::error!(slot = state.slot.0, %reason, "room or session actor failed; it restarts on the next request");
                 state.catch_up_after_failure(cell.get_id()).await;
                 state.on_child_stopped(&myself, &cell).await;
             }
@@ -192,15 +194,15 @@ impl State {
     async fn execute(&mut self, myself: &ActorRef<SlotMessage>, effect: Effect) {
         match effect {
             Effect::ReadWatermark | Effect::Fence { .. } | Effect::ReadTail { .. } => self.run_takeover_step(myself, effect, 0),
-            Effect::Again(step) => {
+            Effect::Retry(step) => {
                 let delay_ms = self.backoff_ms.next_delay();
                 self.run_takeover_step(myself, *step, delay_ms);
             }
-            Effect::Append { append, again: false } => {
+            Effect::Append { append, is_retry: false } => {
                 self.start_gap(append.batch);
                 self.append(append, None, 0);
             }
-            Effect::Append { append, again: true } => {
+            Effect::Append { append, is_retry: true } => {
                 let delay_ms = self.backoff_ms.next_delay();
                 let reservation = self.reservation.take();
                 self.append(append, reservation, delay_ms);

@@ -172,7 +172,7 @@ impl State {
         metrics().slot_stops.increment(1);
         self.refusal = if stop == Stop::ReadOnly { ErrorCode::ReadOnly } else { ErrorCode::Unavailable };
         self.stop_rooms();
-        if let Stop::Broken(error) = &stop
+        if let Stop::Internal(error) = &stop
             && self.core.has_regressed()
         {
             self.record_regression(error);
@@ -196,7 +196,7 @@ impl State {
                 self.ctx.ring.outgrown.report(self.slot, epoch);
                 BACKOFF_MS.max
             }
-            Stop::Broken(error) => {
+            Stop::Internal(error) => {
                 tracing::error!(slot = self.slot.0, %error, "slot stopped with an error; restarting in 1 s");
                 self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Err(error.to_string()))));
                 BACKOFF_MS.max

@@ -40,7 +40,7 @@ pub fn merge(traces: &[(u64, Trace)]) -> Option<MergedTrace> {
         legs.extend(trace.steps.iter().map(|recorded| (recorded.at_us as i64 + offset, *node, recorded.step.clone())));
     }
     // Stable, so one node's simultaneous steps keep their order. On a tie the forwarder precedes the receiver, whatever the input order.
-    legs.sort_by_key(|(at, _, step)| (*at, !matches!(step, Step::Received {} | Step::Passed { .. })));
+    legs.sort_by_key(|(at, _, step)| (*at, !matches!(step, Step::Received {} | Step::Forwarded { .. })));
     let started = legs.first()?.0;
     let legs = legs.into_iter().map(|(at, node, step)| MergedStep { after_us: (at - started) as u64, node, step }).collect();
     let trace = &owner.1;
@@ -53,11 +53,11 @@ fn clock_offset((node, node_trace): (u64, &Trace), (owner, owner_trace): (u64, &
     let first = |trace: &Trace, matches: &dyn Fn(&Step) -> bool| {
         trace.steps.iter().find(|recorded| matches(&recorded.step)).map(|recorded| recorded.at_us as i64)
     };
-    let forwarded = first(node_trace, &|step| *step == Step::Passed { to: owner });
-    let received = first(owner_trace, &|step| *step == Step::Taken { from: node });
+    let forwarded = first(node_trace, &|step| *step == Step::Forwarded { to: owner });
+    let received = first(owner_trace, &|step| *step == Step::ReceivedByOwner { from: node });
     let latest = forwarded.zip(received).map_or(i64::MAX, |(forwarded, received)| received - forwarded);
-    let broadcast = first(owner_trace, &|step| matches!(step, Step::Shown { nodes } if nodes.contains(&node)));
-    let delivered = first(node_trace, &|step| matches!(step, Step::Shown { .. } | Step::Written { .. }));
+    let broadcast = first(owner_trace, &|step| matches!(step, Step::Broadcast { nodes } if nodes.contains(&node)));
+    let delivered = first(node_trace, &|step| matches!(step, Step::Broadcast { .. } | Step::Written { .. }));
     let earliest = broadcast.zip(delivered).map_or(i64::MIN, |(broadcast, delivered)| broadcast - delivered);
     0.max(earliest).min(latest)
 }
@@ -77,9 +77,10 @@ mod tests {
     fn no_step_precedes_its_cause_despite_clock_skew() {
         // Node 1 is a second ahead, node 3 half a second behind.
         let written = || Step::Written { lot: 0, connections: 1, waiting: 0, users: Vec::new() };
-        let one = trace(vec![(1_000_000, Step::Received {}), (1_000_010, Step::Passed { to: 2 }), (1_000_400, written())]);
-        let two = trace(vec![(50, Step::Taken { from: 1 }), (60, Step::Admitted {}), (200, Step::Shown { nodes: vec![1, 3] })]);
-        let three = trace(vec![(0, Step::Shown { nodes: Vec::new() }), (30, written())]);
+        let one = trace(vec![(1_000_000, Step::Received {}), (1_000_010, Step::Forwarded { to: 2 }), (1_000_400, written())]);
+        let two =
+            trace(vec![(50, Step::ReceivedByOwner { from: 1 }), (60, Step::Admitted {}), (200, Step::Broadcast { nodes: vec![1, 3] })]);
+        let three = trace(vec![(0, Step::Broadcast { nodes: Vec::new() }), (30, written())]);
         let merged = merge(&[(1, one.clone()), (2, two.clone()), (3, three.clone())]).unwrap();
         assert_eq!(merge(&[(2, two), (1, one), (3, three)]).unwrap().legs, merged.legs, "the input order does not matter");
         let order: Vec<(u64, u64)> = merged.legs.iter().map(|leg| (leg.node, leg.after_us)).collect();

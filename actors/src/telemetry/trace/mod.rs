@@ -120,7 +120,7 @@ impl Tracer {
         let subject = Subject { cmid: header.cmid, room: header.room, user };
         self.force_if_flagged(subject, traced);
         if self.is_traced(header.cmid) {
-            self.update(|traces| traces.record(subject, None, TraceStep { at_us: now_us(), step: Step::Taken { from } }));
+            self.update(|traces| traces.record(subject, None, TraceStep { at_us: now_us(), step: Step::ReceivedByOwner { from } }));
         }
     }
     /// Forces tracing of the remote events that are listed in `traced`.

@@ -17,7 +17,7 @@ fn assert_detected(text: &str, plant: impl Fn(&ClusterNode)) {
 
 #[test]
 fn member_who_is_not_subscribed_again() {
-    assert_detected("does not list", |node| node.overlook_removals());
+    assert_detected("does not list", |node| node.ignore_removals());
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn room_list_that_misses_a_removal() {
 
 #[test]
 fn session_that_misses_a_stored_marker() {
-    assert_detected("has the marker", |node| node.swallow(|message| matches!(message, PeerMessage::Marked { .. })));
+    assert_detected("has the marker", |node| node.swallow(|message| matches!(message, PeerMessage::ReadMarker { .. })));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn node_that_misses_a_rooms_events() {
     assert_detected("has stopped hearing", |node| {
         node.swallow(|message| match message {
             // Only the final posts, so that no later event reveals the loss.
-            PeerMessage::Shown { events, .. } => matches!(&events[0].body, EventBody::Message(message) if message.text == FINAL_TEXT),
+            PeerMessage::Events { events, .. } => matches!(&events[0].body, EventBody::Message(message) if message.text == FINAL_TEXT),
             _ => false,
         })
     });
@@ -60,7 +60,7 @@ fn node_that_misses_a_rooms_events() {
 
 #[test]
 fn watcher_that_misses_a_status() {
-    assert_detected("sees the status", |node| node.swallow(|message| matches!(message, PeerMessage::Seen { .. })));
+    assert_detected("sees the status", |node| node.swallow(|message| matches!(message, PeerMessage::Presence { .. })));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use super::updates::Update;
 use crate::support::{header, post};
 
 pub const FINAL_TEXT: &str = "after the faults";
-const PROMISED_TIME: Duration = Duration::from_secs(10);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(10);
 const DELIVERY_TIME: Duration = Duration::from_millis(200);
 const RECEIPT_TIME: Duration = Duration::from_secs(3);
 /// Longer than every timeout.
@@ -37,7 +37,7 @@ impl Run {
         self.reassign_slots(successor);
         self.heal();
         self.cluster.nodes.iter().for_each(|node| node.limit_cpu(Duration::ZERO));
-        self.run_clients_for(PROMISED_TIME).await?;
+        self.run_clients_for(CONVERGENCE_TIMEOUT).await?;
         for room in self.rooms.clone() {
             let posted = self.cluster.node(successor).execute(self.users[0].user, header(room, 1), post(FINAL_TEXT)).await;
             posted.map_err(|code| format!("the post in {room}: {code:?}"))?;

@@ -94,12 +94,12 @@ impl Edge {
                     node.node.unsubscribe(room, 0, 1);
                 }
             }
-            WorkerCommand::Part { connection, room } => {
+            WorkerCommand::Leave { connection, room } => {
                 if self.connections.get_mut(&connection.index).is_some_and(|socket| socket.rooms.remove(&room)) {
                     node.node.unsubscribe(room, 0, 1);
                 }
             }
-            WorkerCommand::Greet { connection, user, events } => return self.handle_sync(node, (connection, user), &events, signals),
+            WorkerCommand::InitialSync { connection, user, events } => return self.handle_sync(node, (connection, user), &events, signals),
             WorkerCommand::Send { connection, event } => {
                 if let Some(socket) = self.connections.get_mut(&connection.index) {
                     match event.event() {
@@ -142,7 +142,7 @@ impl Edge {
                 self.connections.entry(connection.index).and_modify(|socket| socket.is_closed = true);
                 signals.push(ClientSignal::Closed(connection.index));
             }
-            WorkerCommand::Lose { room, .. } => {
+            WorkerCommand::CloseSubscribers { room, .. } => {
                 for (index, socket) in self.connections.iter_mut().filter(|(_, socket)| socket.rooms.contains(&room)) {
                     socket.is_closed = true;
                     signals.push(ClientSignal::Closed(*index));
@@ -156,7 +156,7 @@ impl Edge {
             }
             // These clients never send `subscribe`, and have no tokens.
             WorkerCommand::Viewer(_) | WorkerCommand::Lease { .. } | WorkerCommand::RevokeKey(_) => {}
-            WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::Slowest { .. } | WorkerCommand::Drain(_) => {}
+            WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::CloseSlowest { .. } | WorkerCommand::Drain(_) => {}
         }
         Ok(())
     }

@@ -19,7 +19,7 @@ impl Run {
         self.record(format!("{:08b} move to {to}, without telling {uninformed}", bits & ((1 << SLOTS) - 1)));
         let orphaned = self.orphaned.map(NodeId);
         self.stale_table_since = (uninformed > 0).then(|| self.stale_table_since.unwrap_or_else(Instant::now));
-        self.cluster.move_slots_without_telling(
+        self.cluster.move_slots_without_notifying(
             to,
             |slot, owner| bits >> slot.0 & 1 == 1 && owner != NodeId(to) && Some(owner) != orphaned,
             uninformed,
@@ -76,7 +76,7 @@ impl Run {
     pub fn fail_store(&mut self) {
         self.record("the store fails".into());
         self.store_healthy_since = None;
-        self.cluster.store.set_faults(|_| Fault::Never);
+        self.cluster.store.set_faults(|_| Fault::Dropped);
         self.cluster.store.fail_reads(usize::MAX);
     }
 

@@ -119,8 +119,8 @@ impl Run {
             let members = ids[..USERS - count].to_vec();
             let bytes: [u8; 10] = std::array::from_fn(|_| run.rng.next() as u8);
             let room = RoomId(Builder::from_unix_timestamp_millis(1_700_000_000_000, &bytes).into_uuid());
-            let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members };
-            run.cluster.node(1).execute(ids[0], header(room, 0), act).await.expect("the room is created");
+            let command = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members };
+            run.cluster.node(1).execute(ids[0], header(room, 0), command).await.expect("the room is created");
             run.rooms.push(room);
         }
         run

@@ -33,9 +33,14 @@ impl Run {
         let (creator, user, entry_node) = (self.users[0].user, self.users[user_index].user, self.cluster.node(node).node.clone());
         let task = tokio::spawn(async move {
             for is_member in changes {
-                let act = if *is_member { RoomCommand::Invite { user } } else { RoomCommand::Kick { user } };
+                let command = if *is_member { RoomCommand::Invite { user } } else { RoomCommand::Kick { user } };
                 let (reply, response) = oneshot::channel();
-                entry_node.submit([Submission { user: creator, header: header(room, 1), act, destination: Destination::Caller(reply) }]);
+                entry_node.submit([Submission {
+                    user: creator,
+                    header: header(room, 1),
+                    command,
+                    destination: Destination::Caller(reply),
+                }]);
                 drop(response.await);
             }
         });

@@ -33,8 +33,8 @@ impl ClusterSimulation {
                 match command {
                     WorkerCommand::Join { connection, .. } => is_joined |= *connection == subscriber.connection(),
                     // The subscriber reconnects and catches up by itself.
-                    WorkerCommand::Lose { .. } if self.bug == Some(Bug::GapBroadcast) => {}
-                    WorkerCommand::Lose { room, .. }
+                    WorkerCommand::CloseSubscribers { .. } if self.bug == Some(Bug::GapBroadcast) => {}
+                    WorkerCommand::CloseSubscribers { room, .. }
                         if *room == subscriber.room && subscriber.attachment.as_ref().is_some_and(|attachment| attachment.joined) =>
                     {
                         subscriber.attachment = None;
@@ -81,7 +81,7 @@ impl ClusterSimulation {
                 self.with_node(node, |node, now_ms, out| node.route_request(request, now_ms, out));
             }
             ClientMessage::Response(Response { requester: Requester::Client(client), cmid, outcome, .. }) => {
-                let header = self.clients[client].outbox.iter().find(|request| request.order.cmid == cmid).map(|request| request.order);
+                let header = self.clients[client].outbox.iter().find(|request| request.header.cmid == cmid).map(|request| request.header);
                 let mut net = self.net.lock();
                 let check = header.map_or(Ok(()), |order| invariants::order::check(&net.oracle, &order));
                 net.oracle.record(check);
@@ -98,7 +98,7 @@ impl ClusterSimulation {
         let queued = self.clients[client].outbox.len();
         self.clients[client].generate_request(&heads, self.long_texts, &mut self.rng);
         let added = &self.clients[client].outbox[queued..];
-        self.net.lock().oracle.requested.extend(added.iter().map(|request| request.order.cmid));
+        self.net.lock().oracle.requested.extend(added.iter().map(|request| request.header.cmid));
     }
 
     /// Sends or resends a request to the client's node.
@@ -111,9 +111,9 @@ impl ClusterSimulation {
         }
         let (now_ms, sent) = (self.now_ms, &mut self.sent_ms);
         if let Some(request) = self.rng.pick_from(&self.clients[client].outbox)
-            && sent.get(&request.order.cmid).is_none_or(|sent_ms| sent_ms + RESEND_MS <= now_ms)
+            && sent.get(&request.header.cmid).is_none_or(|sent_ms| sent_ms + RESEND_MS <= now_ms)
         {
-            sent.insert(request.order.cmid, now_ms);
+            sent.insert(request.header.cmid, now_ms);
             self.push(ClientMessage::Request { node: self.client_nodes[client], request });
         }
     }

@@ -234,7 +234,7 @@ impl ClusterSimulation {
     fn unconverged(&self) -> Vec<String> {
         let mut problems = Vec::new();
         for client in &self.clients {
-            problems.extend(client.outbox.first().map(|request| format!("{} waits for {:?}", client.user, request.order)));
+            problems.extend(client.outbox.first().map(|request| format!("{} waits for {:?}", client.user, request.header)));
         }
         let net = self.net.lock();
         for sub in &self.subscribers {
@@ -251,7 +251,11 @@ impl ClusterSimulation {
             problems.extend(process.is_leaving.then(|| format!("node {} has not left", id.0)));
             problems.extend((applied < all).then(|| format!("node {} knows {applied} entries of {all}", id.0)));
             problems.extend(
-                process.node.as_ref().map_or(Some("not started".into()), Node::unconverged).map(|why| format!("node {}: {why}", id.0)),
+                process
+                    .node
+                    .as_ref()
+                    .map_or(Some("not started".into()), Node::unconverged)
+                    .map(|reason| format!("node {}: {reason}", id.0)),
             );
             problems.extend((!self.control_plane.state.has_status(*id, Status::Active)).then(|| format!("node {} is not active", id.0)));
         }

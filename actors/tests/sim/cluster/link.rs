@@ -122,10 +122,10 @@ impl Links {
 }
 
 impl PeerTransport for SimTransport {
-    fn say(&self, to: NodeId, message: Bytes) -> bool {
+    fn send_message(&self, to: NodeId, message: Bytes) -> bool {
         self.links.lock().send(self.ring.node(), to, Frame { table: self.ring.version(), body: message, rpc_id: None })
     }
-    fn ask(&self, to: NodeId, body: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+    fn send_request(&self, to: NodeId, body: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
         let (responder, response) = oneshot::channel();
         let mut links = self.links.lock();
         links.last_id += 1;
@@ -135,9 +135,9 @@ impl PeerTransport for SimTransport {
         }
         Box::pin(async move { tokio::time::timeout(timeout, response).await.ok()?.ok() })
     }
-    fn up(&self) -> Vec<NodeId> {
+    fn reachable_nodes(&self) -> Vec<NodeId> {
         let links = self.links.lock();
         links.pairs.iter().filter(|((from, _), link)| *from == self.ring.node() && link.is_sending).map(|((_, to), _)| *to).collect()
     }
-    fn knows_table(&self, _: u64) {}
+    fn set_table_version(&self, _: u64) {}
 }

@@ -91,16 +91,16 @@ impl Node {
         commands
     }
     pub fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
-        self.transport.say(to, to_msgpack(message))
+        self.transport.send_message(to, to_msgpack(message))
     }
 
     /// Sends a local client's request to the room, wherever it is owned.
     pub fn route_request(&mut self, request: Request, now_ms: u64, out: &mut StepOutput) {
-        let room = request.order.room;
+        let room = request.header.room;
         match self.reader.owner(room) {
             None => self.slot(self.reader.slot(room)).handle_request(request, out),
             Some(_) => {
-                let (slot, fields) = (self.reader.slot(room), (request.user, request.order, request.act.clone()));
+                let (slot, fields) = (self.reader.slot(room), (request.user, request.header, request.command.clone()));
                 self.pending.add(slot, fields, request, now_ms + FORWARD_TIMEOUT_MS);
                 self.send_due(now_ms, out);
             }
@@ -112,8 +112,10 @@ impl Node {
         let table = self.ring.table();
         for due in self.pending.due(self.id, |slot| table.slots[usize::from(slot.0)].owner) {
             match due {
-                Due::Take { requests, .. } => requests.into_iter().for_each(|(_, request)| self.route_request(request, now_ms, out)),
-                Due::Say { to, room, frames } => {
+                Due::HandleLocally { requests, .. } => {
+                    requests.into_iter().for_each(|(_, request)| self.route_request(request, now_ms, out))
+                }
+                Due::Send { to, room, frames } => {
                     let mut frames = frames.into_iter();
                     for requests in frames.by_ref() {
                         let sent = requests.iter().cloned().map(|request| self.inject_cmid_bug(request)).collect();
@@ -131,9 +133,9 @@ impl Node {
     /// For `Bug::NewCmid`: changes the cmid with each link session.
     fn inject_cmid_bug(&self, mut request: Forwarded) -> Forwarded {
         if self.env.has(Bug::NewCmid) {
-            let mut bytes = *request.order.cmid.as_bytes();
+            let mut bytes = *request.header.cmid.as_bytes();
             bytes[1] = self.transport.links.lock().pairs.values().map(|link| link.session).max().unwrap_or(0) as u8;
-            request.order.cmid = Cmid::from_bytes(bytes);
+            request.header.cmid = Cmid::from_bytes(bytes);
         }
         request
     }
@@ -147,12 +149,12 @@ impl Node {
     pub fn respond_to_peer(&self, node: NodeId, token: u64, response: Response) {
         let Response { room, cmid, outcome, .. } = response;
         let outcome = match outcome {
-            Outcome::Landed { seq, ordinal, at } => peer::Outcome::Landed(rest::Committed { room, cmid, seq, ordinal, at }),
+            Outcome::Committed { seq, ordinal, at } => peer::Outcome::Committed(rest::Committed { room, cmid, seq, ordinal, at }),
             // The entry node still holds the request and resends it.
             Outcome::Refused(refused) if refused.code == ErrorCode::Unavailable => peer::Outcome::Moved,
             Outcome::Refused(refused) => peer::Outcome::Refused(refused.refusal(0)),
         };
-        self.send(node, &PeerMessage::Answered { outcomes: vec![(token, outcome)] });
+        self.send(node, &PeerMessage::Outcomes { outcomes: vec![(token, outcome)] });
     }
 
     pub fn handle_frame(&mut self, from: NodeId, session: u64, frame: Frame, now_ms: u64, out: &mut StepOutput) {
@@ -172,7 +174,7 @@ impl Node {
             }
             let response = match from_msgpack(&body) {
                 Ok(PeerRequest::Tail { room, after, .. } | PeerRequest::TailExcerpt { room, after, .. }) => {
-                    serve_excerpt(&reader, (room, after), actors::history::ALL_MESSAGES, table, Confirmation::Lately).await
+                    serve_excerpt(&reader, (room, after), actors::history::ALL_MESSAGES, table, Confirmation::Recent).await
                 }
                 Ok(PeerRequest::HandOver { slot }) => match serve_handover(&reader, slot) {
                     peer::PeerResponse::HandOver { block, heads, .. } if overstates_watermark => {
@@ -192,29 +194,35 @@ impl Node {
             PeerMessage::Begin { .. } if self.env.has(Bug::BeginIgnored) => {}
             PeerMessage::Begin { .. } => self.resync_peer(from),
             PeerMessage::Requests { room, requests, .. } => self.handle_requests(from, room, requests, out),
-            PeerMessage::Answered { outcomes } => {
+            PeerMessage::Outcomes { outcomes } => {
                 outcomes.into_iter().for_each(|(token, outcome)| self.handle_outcome(from, token, outcome, out))
             }
-            PeerMessage::Follow { room, known, ask, view } => {
+            PeerMessage::Subscribe { room, known, request_id, view } => {
                 self.subscribe_requests += 1;
                 if !self.subscribe_requests.is_multiple_of(DROPPED_REQUEST_INTERVAL) {
-                    out.tasks.push(self.handle_subscribe((from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) }));
+                    out.tasks.push(self.handle_subscribe(
+                        (from, table),
+                        room,
+                        SubscribeRequest { known, request_id, view: view.map(Into::into) },
+                    ));
                 }
             }
-            PeerMessage::Unfollow { room } => subscribers.remove_remote_subscriber(room, from),
-            PeerMessage::Following { room, view, ask } if self.env.has(Bug::NoGapFill) => {
+            PeerMessage::Unsubscribe { room } => subscribers.remove_remote_subscriber(room, from),
+            PeerMessage::Subscribed { room, view, request_id } if self.env.has(Bug::NoGapFill) => {
                 let head = subscribers.view(room).map_or(view.head, |view| view.head);
-                subscribers.handle_subscribed(&self.reader, room, from, peer::RoomView { head, ..view }.into(), ask);
+                subscribers.handle_subscribed(&self.reader, room, from, peer::RoomView { head, ..view }.into(), request_id);
             }
-            PeerMessage::Following { room, view, ask } => subscribers.handle_subscribed(&self.reader, room, from, view.into(), ask),
+            PeerMessage::Subscribed { room, view, request_id } => {
+                subscribers.handle_subscribed(&self.reader, room, from, view.into(), request_id)
+            }
             PeerMessage::NoRoom { room } => subscribers.handle_no_room(room, from),
-            PeerMessage::Shown { room, events, .. } if self.env.has(Bug::NoGapFill) || self.env.has(Bug::GapBroadcast) => {
+            PeerMessage::Events { room, events, .. } if self.env.has(Bug::NoGapFill) || self.env.has(Bug::GapBroadcast) => {
                 subscribers.broadcast(room, &events.into_iter().map(Arc::new).collect::<Vec<_>>());
             }
-            PeerMessage::Shown { room, events, .. } => {
+            PeerMessage::Events { room, events, .. } => {
                 subscribers.handle_remote_events(room, from, events.into_iter().map(Arc::new).collect())
             }
-            PeerMessage::Awake { room, state } => self.reader.store_handover(room, state),
+            PeerMessage::RoomHandover { room, state } => self.reader.store_handover(room, state),
             other => unreachable!("the simulation never sends {other:?}"),
         }
         self.send_due(now_ms, out);
@@ -224,11 +232,11 @@ impl Node {
         let slot = self.reader.slot(room);
         if !self.ring.is_local(slot) {
             let outcomes = requests.into_iter().map(|request| (request.token, peer::Outcome::Moved)).collect();
-            self.send(from, &PeerMessage::Answered { outcomes });
+            self.send(from, &PeerMessage::Outcomes { outcomes });
             return;
         }
-        for Forwarded { token, user, order, act } in requests {
-            self.slot(slot).handle_request(Request { requester: Requester::Node(from, token), user, order, act }, out);
+        for Forwarded { token, user, header, command } in requests {
+            self.slot(slot).handle_request(Request { requester: Requester::Node(from, token), user, header, command }, out);
         }
     }
 
@@ -238,7 +246,7 @@ impl Node {
         }
         let Some(request) = self.pending.complete(token) else { return };
         let outcome = match outcome {
-            peer::Outcome::Landed(rest::Committed { seq, ordinal, at, .. }) => Outcome::Landed { seq, ordinal, at },
+            peer::Outcome::Committed(rest::Committed { seq, ordinal, at, .. }) => Outcome::Committed { seq, ordinal, at },
             peer::Outcome::Refused(refusal) => Outcome::Refused(refusal.code.into()),
             peer::Outcome::Moved => unreachable!("handled above"),
         };

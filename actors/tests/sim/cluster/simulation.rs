@@ -189,7 +189,7 @@ impl ClusterSimulation {
         assert!(out.rerouted.is_empty(), "a rerouted request must not be rerouted again in the same step");
         let commands = node.take_worker_commands();
         for response in out.responses {
-            if let actors::room::Outcome::Landed { seq, .. } = response.outcome {
+            if let actors::room::Outcome::Committed { seq, .. } = response.outcome {
                 self.net.lock().oracle.on_acked(response.room, response.cmid, seq);
             }
             match response.requester {

@@ -22,7 +22,7 @@ use crate::platform::rows;
 const PAGE: usize = 500;
 const PAUSE: Duration = Duration::from_millis(10);
 /// How long a shared scan may wait in all for consumers whose queues are full.
-const PATIENCE: Duration = Duration::from_millis(500);
+const WAIT_MAX: Duration = Duration::from_millis(500);
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 
 impl<C: Consumer> Feed<C> {
@@ -77,7 +77,7 @@ struct Party<'a> {
     rooms: Option<&'a [RoomId]>,
     /// The first is the leader, who never leaves.
     participants: Vec<Participant>,
-    patience: Duration,
+    wait_left: Duration,
 }
 
 impl<'a> Party<'a> {
@@ -89,7 +89,7 @@ impl<'a> Party<'a> {
             let scan = member.backlog().lock().join_scan(slot);
             participants.extend(scan.map(|scan| Participant { member, scan }));
         }
-        Self { host, slot, rooms, participants, patience: PATIENCE }
+        Self { host, slot, rooms, participants, wait_left: WAIT_MAX }
     }
 
     async fn run(mut self) -> Result<(), Error> {
@@ -185,8 +185,8 @@ impl<'a> Party<'a> {
             if member.has_room_for_scan() {
                 return true;
             }
-            if !self.patience.is_zero() {
-                self.patience = self.patience.saturating_sub(PAUSE);
+            if !self.wait_left.is_zero() {
+                self.wait_left = self.wait_left.saturating_sub(PAUSE);
             } else if index == 0 {
                 self.participants.truncate(1);
             } else {

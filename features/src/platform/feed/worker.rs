@@ -133,7 +133,7 @@ impl<C: Consumer> Feed<C> {
         let mut workers = JoinSet::new();
         loop {
             if !self.consumer.is_urgent() {
-                self.host.give_way().await;
+                self.host.yield_to_posts().await;
             }
             let now = self.now();
             let mut started = 0;

@@ -17,18 +17,18 @@ const BATCH: usize = 32;
 
 /// Applies the limits that a room puts on a post.
 pub(crate) fn validate_content(text: &str, attachments: &[Attachment]) -> Result<(), crate::Error> {
-    validate_text(text).and_then(|()| validate_attachments(attachments)).map_err(|refused| crate::Error::new(refused.code, refused.why))
+    validate_text(text).and_then(|()| validate_attachments(attachments)).map_err(|refused| crate::Error::new(refused.code, refused.reason))
 }
 
 impl Host {
     /// Submits a command as `user`. `cmid` must be a UUIDv8; commands with the same one take effect once.
-    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, Rejected> {
-        self.request(user, room, cmid, act).await.map_err(|error| Rejected(error.into_refusal(0)))
+    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, command: RoomCommand) -> Result<Committed, Rejected> {
+        self.request(user, room, cmid, command).await.map_err(|error| Rejected(error.into_refusal(0)))
     }
 
     /// Like [`Self::submit`], whose released error type has no field for the reason.
-    pub(crate) async fn request(&self, user: UserId, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, RequestError> {
-        let (submission, response) = Submission::new(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, act);
+    pub(crate) async fn request(&self, user: UserId, room: RoomId, cmid: Cmid, command: RoomCommand) -> Result<Committed, RequestError> {
+        let (submission, response) = Submission::new(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, command);
         self.pass_on(submission);
         response.await
     }
@@ -46,7 +46,7 @@ impl Host {
     /// The commands reach their room in order and share journal writes. Returns one result for each.
     pub(crate) async fn submit_ordered(&self, commands: Vec<(UserId, RequestHeader, RoomCommand)>) -> Vec<Result<Committed, RequestError>> {
         let (submissions, responses): (Vec<_>, Vec<_>) =
-            commands.into_iter().map(|(user, header, act)| Submission::new(user, header, act)).unzip();
+            commands.into_iter().map(|(user, header, command)| Submission::new(user, header, command)).unzip();
         self.node.submit(submissions);
         let mut results = Vec::with_capacity(responses.len());
         for response in responses {
@@ -69,10 +69,10 @@ impl Host {
     }
 
     /// Submits a command of the system user that the room refuses to repeat. Unlike `submit`, it stores no request key.
-    pub(crate) async fn submit_repeatable(&self, room: RoomId, act: RoomCommand) -> anyhow::Result<Result<Committed, Rejected>> {
+    pub(crate) async fn submit_repeatable(&self, room: RoomId, command: RoomCommand) -> anyhow::Result<Result<Committed, Rejected>> {
         let after = self.room(room).await?.context("the room does not exist")?.head;
         let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
-        let result = self.submit_ordered(vec![(UserId::SYSTEM, order, act)]).await.pop().context("the room did not answer")?;
+        let result = self.submit_ordered(vec![(UserId::SYSTEM, order, command)]).await.pop().context("the room did not answer")?;
         Ok(result.map_err(|error| Rejected(error.into_refusal(0))))
     }
 
@@ -86,7 +86,7 @@ impl Host {
             let commands = batch.iter().map(|&target| (UserId::SYSTEM, header(), deletion(target))).collect();
             for (&target, result) in batch.iter().zip(self.submit_ordered(commands).await) {
                 match result {
-                    Ok(landed) => after = after.max(landed.seq),
+                    Ok(committed) => after = after.max(committed.seq),
                     // A busy room gives the same answer if `after` is far behind its head.
                     Err(error) if error.code == ErrorCode::NotFound => {
                         let remains = self.event_unchecked(room, target).await?.is_some_and(|event| event.body.is_message());
@@ -100,15 +100,15 @@ impl Host {
     }
 
     /// Submits a command as the system user. Returns false if the room or the member is already gone.
-    pub(crate) async fn submit_if_present(&self, room: RoomId, act: RoomCommand) -> Result<bool, Rejected> {
-        match self.submit_new(UserId::SYSTEM, room, act).await {
+    pub(crate) async fn submit_if_present(&self, room: RoomId, command: RoomCommand) -> Result<bool, Rejected> {
+        match self.submit_new(UserId::SYSTEM, room, command).await {
             Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),
             result => result.map(|_| true),
         }
     }
 
     /// Submits a command under a new id. Use it where repeating the command is harmless.
-    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, act: RoomCommand) -> Result<Committed, Rejected> {
-        self.submit(user, room, Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes())), act).await
+    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, command: RoomCommand) -> Result<Committed, Rejected> {
+        self.submit(user, room, Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes())), command).await
     }
 }

@@ -49,7 +49,7 @@ pub struct Host {
     views: Arc<views::Views>,
     labels: Arc<labels::Labels>,
     import_pauses: Arc<RwLock<()>>,
-    pub(super) agenda: Arc<super::jobs::Agenda>,
+    pub(super) job_schedule: Arc<super::jobs::JobSchedule>,
     pub(super) feeds: Arc<super::feed::Members>,
     pub(crate) tenancies: Arc<tenancies::Tenancies>,
     pub(crate) listing: Arc<Listing>,
@@ -75,7 +75,7 @@ impl Host {
             labels,
             import_pauses: Arc::default(),
             views: Arc::new(views::Views::new()),
-            agenda: Arc::default(),
+            job_schedule: Arc::default(),
             feeds: Arc::default(),
             tenancies: Arc::default(),
             listing: Arc::default(),
@@ -88,7 +88,7 @@ impl Host {
     }
 
     /// Under overload, waits for the tenth of each second in which deferred work may run.
-    pub(crate) async fn give_way(&self) {
+    pub(crate) async fn yield_to_posts(&self) {
         let into_second_ms = now_ms() % 1_000;
         if into_second_ms >= 100 && self.node.is_overloaded() {
             tokio::time::sleep(std::time::Duration::from_millis(1_000 - into_second_ms)).await;

@@ -18,7 +18,14 @@ impl Host {
     ///
     /// The caller decides whether the user's role suffices. The room's type must not deny them `action`. [`Action::Post`] is decided like
     /// the user's own post, and starts their interval of slow mode. An API key passes the system user, who has no limits.
-    pub async fn submit_for(&self, user: UserId, action: Action, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, Error> {
+    pub async fn submit_for(
+        &self,
+        user: UserId,
+        action: Action,
+        room: RoomId,
+        cmid: Cmid,
+        command: RoomCommand,
+    ) -> Result<Committed, Error> {
         if user != UserId::SYSTEM
             && let Err(error) = Box::pin(self.apply_limits(user, action, room, cmid)).await
             // A retry must succeed, although a limit may apply by now.
@@ -26,7 +33,7 @@ impl Host {
         {
             return Err(error);
         }
-        Ok(self.submit(UserId::SYSTEM, room, cmid, act).await?)
+        Ok(self.submit(UserId::SYSTEM, room, cmid, command).await?)
     }
 
     async fn apply_limits(&self, user: UserId, action: Action, room: RoomId, cmid: Cmid) -> Result<(), Error> {

@@ -46,7 +46,7 @@ impl Host {
     pub(crate) async fn save_access(&self, room: RoomId, access: RoomAccess, settings: ViewerSettings) -> Result<(), crate::Error> {
         let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
         let staged = self.node.reader().stage_viewer_settings(room, cmid, settings).await;
-        staged.map_err(|refused| crate::Error::new(refused.code, refused.why))?;
+        staged.map_err(|refused| crate::Error::new(refused.code, refused.reason))?;
         self.submit(UserId::SYSTEM, room, cmid, RoomCommand::SetAccess(access)).await?;
         Ok(())
     }

@@ -35,14 +35,14 @@ pub(super) struct SlotBucket {
 
 /// What a node's queues share.
 #[derive(Default)]
-pub(crate) struct Agenda {
+pub(crate) struct JobSchedule {
     /// Held by the queue that does the shared work. Another takes over if that one stops.
     watcher: tokio::sync::Mutex<()>,
     /// For each queue, the buckets that its worker has yet to hear of, with the earliest due time that a new job in each may have.
     announced: Mutex<HashMap<String, HashMap<SlotBucket, u64>>>,
 }
 
-impl Agenda {
+impl JobSchedule {
     fn announce(&self, queue: &str, bucket: SlotBucket, due: u64) {
         let mut announced = self.announced.lock();
         let earliest = announced.entry(queue.to_owned()).or_default().entry(bucket).or_insert(due);
@@ -74,7 +74,7 @@ fn parse_hint(hint: &str) -> Option<(&str, SlotBucket, u64)> {
 /// Does the shared work until the future is dropped.
 pub(super) async fn watch(queue: &Queue) {
     let host = &queue.host;
-    let _watcher = host.agenda.watcher.lock().await;
+    let _watcher = host.job_schedule.watcher.lock().await;
     let hints = host.subscribe(HINTS);
     let has_lost_hints = AtomicBool::new(false);
     tokio::join!(receive_hints(host, hints, &has_lost_hints), follow_indexes(host, &has_lost_hints), migration::migrate(queue));
@@ -85,7 +85,7 @@ async fn receive_hints(host: &Host, mut hints: Receiver<String>, has_lost_hints:
         match hints.recv().await {
             Ok(hint) => {
                 if let Some((queue, bucket, due)) = parse_hint(&hint).filter(|(_, bucket, _)| bucket.slot.0 < host.slots()) {
-                    host.agenda.announce(queue, bucket, due);
+                    host.job_schedule.announce(queue, bucket, due);
                 }
             }
             Err(RecvError::Lagged(_)) => has_lost_hints.store(true, Ordering::Relaxed),
@@ -133,7 +133,7 @@ async fn read_indexes(host: &Host, slots: &[(Option<Instant>, SlotId)]) -> Resul
         // After a takeover any bucket may have new jobs. A refresh only looks for unknown buckets.
         let due = if read_at.is_none() { 0 } else { u64::MAX };
         for listed in index.into_iter().flat_map(|index| index.buckets) {
-            host.agenda.announce(&listed.queue, SlotBucket { slot: *slot, bucket: Bucket(listed.bucket) }, due);
+            host.job_schedule.announce(&listed.queue, SlotBucket { slot: *slot, bucket: Bucket(listed.bucket) }, due);
         }
     }
     Ok(())

@@ -16,7 +16,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use schema::{Cmid, JobId};
 
-pub(crate) use agenda::Agenda;
+pub(crate) use agenda::JobSchedule;
 pub(crate) use bucket::Bucket;
 pub use queue::{PAYLOAD_BYTES_MAX, Queue};
 use runner::Runner;

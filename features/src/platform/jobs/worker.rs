@@ -43,7 +43,7 @@ pub(super) async fn run(runner: &Runner) {
     let mut visiting: HashMap<SlotBucket, u64> = HashMap::new();
     let mut visits = FuturesUnordered::new();
     loop {
-        for (at, due) in queue.host.agenda.take(queue.name, |at| visiting.contains_key(at)) {
+        for (at, due) in queue.host.job_schedule.take(queue.name, |at| visiting.contains_key(at)) {
             let start = at.bucket.start();
             let progress = waiting.entry(at).or_insert_with(|| Progress { at, next: start, from: 0, finished: Finished::new() });
             (progress.next, progress.from) = (progress.next.min(due.max(start)), progress.from.min(due));

@@ -103,11 +103,11 @@ impl Outbound {
 
     /// Fetches a user-supplied URL, applying the policy to each redirect.
     pub async fn get_following(&self, url: &str) -> Result<Response, Error> {
-        self.get_within(url, TIMEOUT).await
+        self.get_with_timeout(url, TIMEOUT).await
     }
 
     /// Like `get_following`, with another timeout.
-    pub async fn get_within(&self, url: &str, timeout: Duration) -> Result<Response, Error> {
+    pub async fn get_with_timeout(&self, url: &str, timeout: Duration) -> Result<Response, Error> {
         Ok(self.follow(url, "*/*", timeout).await?.1)
     }
 

@@ -68,21 +68,21 @@ impl Annotations {
         self.0.sort_by_key(|(.., kind)| !matches!(kind, Kind::Edited(_)));
         for (message, user, id, kind) in self.0.drain(..) {
             let target = room.seq(message)?;
-            let act = match kind {
+            let command = match kind {
                 Kind::Reaction { emoji, on } => RoomCommand::ImportReaction { target, emoji, on },
                 Kind::Pin => RoomCommand::Pin { target, on: true },
                 Kind::Edited(_) if room.live.changed.contains(&target) => continue,
                 Kind::Edited(text) => RoomCommand::ImportEdit { target, text, as_of: room.head },
             };
-            commands.push((user, id, act));
+            commands.push((user, id, command));
         }
-        for (result, (.., act)) in room.submit(commands.clone()).await?.into_iter().zip(commands) {
-            match (result, act) {
+        for (result, (.., command)) in room.submit(commands.clone()).await?.into_iter().zip(commands) {
+            match (result, command) {
                 (Ok(()), RoomCommand::Pin { .. }) => run.report.pins += 1,
                 (Ok(()), RoomCommand::ImportReaction { on, .. }) => run.report.reactions += u64::from(on),
                 (Ok(()), _) => {}
-                (Err(refused), act) => {
-                    let what = if matches!(act, RoomCommand::ImportEdit { .. }) { "edit mark" } else { "reaction or pin" };
+                (Err(refused), command) => {
+                    let what = if matches!(command, RoomCommand::ImportEdit { .. }) { "edit mark" } else { "reaction or pin" };
                     run.report.skip(&format!("{what}: {}", refused.0.message), &format!("in room {}", room.id));
                 }
             }

@@ -177,8 +177,8 @@ async fn append_chunk(cx: &Context, target: &mut Target, chunk: &[ImportedMessag
         steps.push(match post(target, &commands, imported, expiry)? {
             _ if is_repeat || expiry.may_cover(imported.id) => Step::Skip,
             Some(_) if !has_files => Step::Refuse("field `attachments`: upload each file to this room for this user first"),
-            Some(act) => {
-                commands.push((imported.user, imported.id, act));
+            Some(command) => {
+                commands.push((imported.user, imported.id, command));
                 Step::Submit
             }
             None => Step::Refuse("field `origin`: no earlier imported message of this room has the key in `thread` or `reply`"),

@@ -38,7 +38,7 @@ pub async fn download(cx: &Context, url: &str, declared: &File) -> Result<tokio:
 async fn request(cx: &Context, url: &str) -> Result<reqwest::Response, Error> {
     let mut delays = BACKOFF.delays(RETRIES);
     loop {
-        let response = cx.outbound.get_within(url, TIMEOUT).await.map_err(|error| unusable(&error.detail))?;
+        let response = cx.outbound.get_with_timeout(url, TIMEOUT).await.map_err(|error| unusable(&error.detail))?;
         let Some(delay) = delays.next().filter(|_| response.status().is_server_error() || response.status() == 429) else {
             return response.error_for_status().map_err(|error| unusable(&crate::outbound::describe(&error)));
         };

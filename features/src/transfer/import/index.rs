@@ -21,7 +21,7 @@ pub struct Known {
     /// 0 until the room has the event.
     pub seq: u32,
     /// How often this run has met the id.
-    pub met: u32,
+    pub occurrences: u32,
 }
 
 #[derive(Default)]
@@ -65,9 +65,9 @@ impl Index {
         let mut write = |(key, known): (Key, Known)| {
             fences.extend((length % PAGE_ENTRIES == 0).then_some(key));
             length += 1;
-            [&key[..], &known.seq.to_le_bytes(), &known.met.to_le_bytes()].iter().try_for_each(|bytes| file.write_all(bytes))
+            [&key[..], &known.seq.to_le_bytes(), &known.occurrences.to_le_bytes()].iter().try_for_each(|bytes| file.write_all(bytes))
         };
-        let mut recent: Vec<_> = self.recent.into_iter().filter(|(_, known)| known.seq > 0 || known.met > 0).collect();
+        let mut recent: Vec<_> = self.recent.into_iter().filter(|(_, known)| known.seq > 0 || known.occurrences > 0).collect();
         recent.sort_unstable_by_key(|(key, _)| *key);
         let mut recent = recent.into_iter().peekable();
         if let Some(older) = &self.older {
@@ -101,7 +101,7 @@ impl Sorted {
 
 fn decode(entry: &Entry) -> (Key, Known) {
     let [key @ .., a, b, c, d, e, f, g, h] = *entry;
-    (key, Known { seq: u32::from_le_bytes([a, b, c, d]), met: u32::from_le_bytes([e, f, g, h]) })
+    (key, Known { seq: u32::from_le_bytes([a, b, c, d]), occurrences: u32::from_le_bytes([e, f, g, h]) })
 }
 
 #[cfg(test)]
@@ -114,13 +114,13 @@ mod tests {
         for numbers in [0..0, 0..300, 200..640, 0..0] {
             for number in numbers {
                 let known = index.entry(id(number)).unwrap();
-                *known = Known { seq: number + 1, met: known.met + 1 };
+                *known = Known { seq: number + 1, occurrences: known.occurrences + 1 };
             }
             index = index.spill(&std::env::temp_dir()).unwrap();
         }
         for number in 0..700 {
-            let Known { seq, met } = *index.entry(id(number)).unwrap();
-            assert_eq!((seq, met), if number < 640 { (number + 1, 1 + u32::from(number / 100 == 2)) } else { (0, 0) });
+            let Known { seq, occurrences } = *index.entry(id(number)).unwrap();
+            assert_eq!((seq, occurrences), if number < 640 { (number + 1, 1 + u32::from(number / 100 == 2)) } else { (0, 0) });
         }
     }
 }

@@ -45,8 +45,8 @@ impl Writer {
     pub async fn add(&mut self, run: &mut Run<'_>, mut message: Message) -> anyhow::Result<()> {
         let first = ids::message(self.target.id, &message.key);
         let known = self.target.events.entry(first)?;
-        known.met += 1;
-        let id = match known.met {
+        known.occurrences += 1;
+        let id = match known.occurrences {
             1 => first,
             occurrence if message.repeatable => ids::occurrence(first, occurrence),
             _ => {

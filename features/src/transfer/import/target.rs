@@ -134,8 +134,8 @@ impl Target {
     }
 
     /// Runs a command that changes the room itself.
-    pub async fn change(&mut self, user: UserId, act: RoomCommand) -> anyhow::Result<()> {
-        self.submit(vec![(user, setup_id(), act)]).await?.into_iter().try_for_each(|result| Ok(result?))
+    pub async fn change(&mut self, user: UserId, command: RoomCommand) -> anyhow::Result<()> {
+        self.submit(vec![(user, setup_id(), command)]).await?.into_iter().try_for_each(|result| Ok(result?))
     }
 
     /// Adds those who have never been members, so that a rerun does not undo a removal.
@@ -207,9 +207,9 @@ impl Target {
     }
 
     /// Records a message or annotation that directly follows the head, which saves reading it back. Returns false for any other event.
-    fn advance(&mut self, (_, cmid, act): &Command, seq: u64) -> anyhow::Result<bool> {
+    fn advance(&mut self, (_, cmid, command): &Command, seq: u64) -> anyhow::Result<bool> {
         use RoomCommand::{ImportEdit, ImportReaction, Post, PostMessage};
-        let is_next = seq == self.head + 1 && matches!(act, Post { .. } | PostMessage(_) | ImportEdit { .. } | ImportReaction { .. });
+        let is_next = seq == self.head + 1 && matches!(command, Post { .. } | PostMessage(_) | ImportEdit { .. } | ImportReaction { .. });
         if is_next {
             (self.events.entry(*cmid)?.seq, self.head) = (seq.try_into()?, seq);
         }
@@ -219,11 +219,11 @@ impl Target {
     fn next_batch(&mut self, done: &[Command], rest: &[Command]) -> anyhow::Result<Vec<(UserId, RequestHeader, RoomCommand)>> {
         let mut batch = Vec::new();
         let mut prev = None;
-        for (user, cmid, act) in rest.iter().take(BATCH) {
+        for (user, cmid, command) in rest.iter().take(BATCH) {
             if self.seq(*cmid)? > 0 {
                 break;
             }
-            let mut resolved = act.clone();
+            let mut resolved = command.clone();
             let is_resolved = resolve_references(&mut resolved, |reference| {
                 let (_, target, _) = done.iter().rfind(|(_, other, _)| reference_to(*other) == reference)?;
                 self.seq(*target).ok().filter(|seq| *seq > 0)
@@ -232,7 +232,7 @@ impl Target {
                 break;
             }
             batch.push((*user, RequestHeader { id: 0, room: self.id, cmid: *cmid, after: self.head, prev }, resolved));
-            prev = act.text().map(|_| *cmid);
+            prev = command.text().map(|_| *cmid);
         }
         Ok(batch)
     }

@@ -43,7 +43,7 @@ pub fn read(source: &mut Source, entry: &str, options: &Options, sink: Sink) -> 
             LINE.check(&others, &[&message.text], sink)?;
             preamble.drain(..).chain([Item::Message(Box::new(message))]).try_for_each(&mut *sink)
         }
-        Err(why) => sink(Item::Invalid(format!("line {number}: {why}"))),
+        Err(reason) => sink(Item::Invalid(format!("line {number}: {reason}"))),
     })
 }
 

@@ -57,7 +57,7 @@ pub fn read(source: &mut Source, entry: &str, scratch_dir: &Path, sink: Sink) ->
     sink(Item::Namespace(NAMESPACE.into()))?;
     json::for_each_line(source.text(entry)?, |number, line: Result<Value, String>| match line {
         Ok(line) => reader.line(number, &line, sink),
-        Err(why) => sink(Item::Invalid(format!("line {number}: {why}"))),
+        Err(reason) => sink(Item::Invalid(format!("line {number}: {reason}"))),
     })?;
     let count: usize = reader.rooms.values().map(|(_, posts)| posts.len()).sum();
     let work_per_post = source.size(entry).unwrap_or(0) / count.max(1) as u64;
@@ -155,7 +155,7 @@ impl Reader {
                 _ if text(&post["type"]).starts_with("system_") => {
                     sink(omitted("system notice", first_text([&post["message"], &post["type"]])))?
                 }
-                Err(why) => sink(Item::Invalid(format!("line {number}: {why}")))?,
+                Err(reason) => sink(Item::Invalid(format!("line {number}: {reason}")))?,
                 Ok(at) => {
                     let mut message = Message { at, thread, ..self.message(post) };
                     if let Some(author) = webhook_author(&post["props"]) {

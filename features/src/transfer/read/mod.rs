@@ -163,7 +163,7 @@ fn read_archive(source: &mut Source, pages: &[String], sink: Sink) -> anyhow::Re
             Ok(Item::Version(version)) if version > ARCHIVE_VERSION => bail!("the archive has version {version}; upgrade hubbub"),
             Ok(Item::Author(author)) => sink(Item::Author(Author { invitable: true, ..author })),
             Ok(item) => sink(item),
-            Err(why) => sink(Item::Invalid(format!("{name}, line {number}: {why}"))),
+            Err(reason) => sink(Item::Invalid(format!("{name}, line {number}: {reason}"))),
         })?;
     }
     Ok(())

@@ -58,7 +58,7 @@ impl Conversation<'_> {
         }
         let at = match time::parse(ts) {
             Ok(at) => at,
-            Err(why) => return sink(Item::Invalid(format!("{day}: {why}"))).map(|()| None),
+            Err(reason) => return sink(Item::Invalid(format!("{day}: {reason}"))).map(|()| None),
         };
         let author = author_of(value);
         let mut message = Message {

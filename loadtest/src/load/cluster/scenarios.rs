@@ -21,7 +21,7 @@ const TABLES_SHOWN: usize = 6;
 pub async fn rolling_restart(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let rolled = scenario("rolling-restart")?;
     let quiet = Scenario { fault: Vec::new(), ..rolled.clone() };
-    let users = f64::from(rolled.people.users);
+    let users = f64::from(rolled.population.users);
     let sum = |reads: &BTreeMap<String, f64>| reads.values().sum::<f64>() / users;
     let mut runs = Vec::new();
     for (name, scenario) in [("quiet", quiet), ("rolled", rolled)] {
@@ -59,7 +59,7 @@ pub async fn storm(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let detail = format!(
         "{} connections on the killed node (one of four), {} in total; reconnect p50 {:.2} s, p99 {:.2}",
         resume.count,
-        scenario("cluster-storm")?.people.users,
+        scenario("cluster-storm")?.population.users,
         resume.p50_us as f64 / 1e6,
         resume.p99_us as f64 / 1e6
     );

@@ -85,7 +85,7 @@ fn parse_cluster(text: &str) -> Result<ClusterSize, String> {
 impl Options {
     fn scenario(&self) -> Result<Scenario> {
         let mut scenario = built_in("scale-out").context("the built-in scenario is invalid")?;
-        scenario.phase[0].lasts = self.warm_up.unwrap_or(scenario.phase[0].lasts);
+        scenario.phase[0].duration = self.warm_up.unwrap_or(scenario.phase[0].duration);
         ScenarioOverrides { lasts: self.duration, load: self.load, ..ScenarioOverrides::default() }.apply(scenario)
     }
 }
@@ -120,14 +120,14 @@ impl Cluster {
 
     /// The number of copies of the scenario's users in the next round.
     fn count(&self) -> u32 {
-        self.users / self.session.scenario.people.users
+        self.users / self.session.scenario.population.users
     }
 
     async fn create_dataset(&mut self) -> Result<()> {
         let count = self.count();
         let (accounts, rooms) = self.copies.size(count);
         self.session.deployment.extend_to(accounts, rooms);
-        self.session.targets.options.hiring.workers = self.users.div_ceil(USERS_PER_WORKER).max(2);
+        self.session.targets.options.workers.workers = self.users.div_ceil(USERS_PER_WORKER).max(2);
         self.copies.create(count, &self.session.targets.options, &self.session.deployment, &|_| {}).await?;
         eprintln!("{}: created {accounts} accounts and {rooms} rooms", counted(self.nodes, "node"));
         Ok(())
@@ -142,7 +142,7 @@ impl Cluster {
 /// Returns the results, and a description of each size that held no round.
 pub async fn measure(options: &Options) -> Result<(Results, Vec<String>)> {
     let scenario = options.scenario()?;
-    let unit = scenario.people.users;
+    let unit = scenario.population.users;
     let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX).saturating_sub(FILES_RESERVED);
     let users_max = |nodes: u32| files.saturating_mul(nodes).min(USERS_MAX) / unit * unit;
     let first_users = |size: &ClusterSize| size.users.unwrap_or(size.nodes * options.users_per_node).next_multiple_of(unit);
@@ -207,7 +207,7 @@ async fn run_round(round: u32, clusters: &mut [Cluster], started_us: u64) -> Res
         anyhow::Ok(Row::new(round, cluster.nodes, &trial))
     });
     let rows = try_join_all(loads).await?;
-    note(&measurement.figures()).into_iter().for_each(|note| eprintln!("round {round}: {note}"));
+    note(&measurement.metrics()).into_iter().for_each(|note| eprintln!("round {round}: {note}"));
     Ok(rows)
 }
 

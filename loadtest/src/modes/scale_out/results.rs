@@ -10,7 +10,7 @@ use crate::report::html::scaling::ESTIMATED_LIMIT;
 use crate::report::screen::{counted, grouped};
 use crate::report::search::{self, Step};
 use crate::report::table::Table;
-use crate::report::{Figure, RunReport, slow_time};
+use crate::report::{HeadlineMetric, RunReport, slow_time};
 
 /// A confirmation aims at this share of the estimated limit, because latency rises steeply before a node is fully busy.
 const AIM: f64 = 0.9;
@@ -42,7 +42,7 @@ impl Row {
     pub fn new(round: u32, nodes: u32, trial: &Trial) -> Self {
         let empty = RunReport::default();
         let run = trial.report.as_ref().map_or(&empty, |report| &report.run);
-        let figure = |name: &str| run.figures.iter().find(|figure| figure.name == name).map_or(0.0, |figure| figure.value);
+        let metric = |name: &str| run.metrics.iter().find(|metric| metric.name == name).map_or(0.0, |metric| metric.value);
         let latency = run.action("deliver").and_then(|deliver| deliver.from_intended.as_ref());
         Self {
             round,
@@ -51,13 +51,13 @@ impl Row {
             failure: trial.failure.clone(),
             delivery_p99_ms: latency.map_or(0.0, |latency| latency.p99_us as f64 / 1000.0),
             posts_per_second: run.action("post").map_or(0.0, |post| post.per_second),
-            nodes_cores: figure("nodes CPU"),
-            busiest_node_cores: figure("busiest node CPU"),
-            store_cores: figure("store CPU"),
-            generator_cores: figure("generator CPU"),
+            nodes_cores: metric("nodes CPU"),
+            busiest_node_cores: metric("busiest node CPU"),
+            store_cores: metric("store CPU"),
+            generator_cores: metric("generator CPU"),
             due: run.integrity.due,
             delivered: run.integrity.delivered,
-            machine_saturated_s: slow_time::saturated_s(&run.figures),
+            machine_saturated_s: slow_time::saturated_s(&run.metrics),
         }
     }
 }
@@ -113,38 +113,38 @@ impl Results {
     }
 
     /// From the first round, which all sizes share.
-    fn estimated_limit(&self, nodes: u32) -> Option<Figure> {
+    fn estimated_limit(&self, nodes: u32) -> Option<HeadlineMetric> {
         let row = self.rounds.iter().find(|row| row.round == 1 && row.nodes == nodes && row.passed())?;
-        Some(Figure::gain(ESTIMATED_LIMIT, self.estimate(row).round(), "users").with_detail("from the busiest node in round 1"))
+        Some(HeadlineMetric::gain(ESTIMATED_LIMIT, self.estimate(row).round(), "users").with_detail("from the busiest node in round 1"))
     }
 
     /// The most users that were held, unless the cluster was far from its limit and never failed.
-    fn confirmed_limit(&self, nodes: u32) -> Option<Figure> {
+    fn confirmed_limit(&self, nodes: u32) -> Option<HeadlineMetric> {
         let rows = self.rows_of(nodes);
         let (passed, failed) = search::bounds(&rows);
         let passed = passed?;
         let share = passed.busiest_node_cores / self.node_cores;
         let beyond = failed.map_or_else(|| "no round failed".to_owned(), |row| format!("{} were not held", grouped(row.users.into())));
         let detail = format!("the busiest node used {:.0} % of its CPU limit; {beyond}", share * 100.0);
-        (failed.is_some() || share >= NEAR_LIMIT).then(|| Figure::gain("held", passed.users.into(), "users").with_detail(detail))
+        (failed.is_some() || share >= NEAR_LIMIT).then(|| HeadlineMetric::gain("held", passed.users.into(), "users").with_detail(detail))
     }
 }
 
 impl Benchmark for Results {
-    fn figures(&self) -> Vec<Figure> {
+    fn metrics(&self) -> Vec<HeadlineMetric> {
         let sizes = self.sizes();
-        let mut figures = Vec::new();
+        let mut metrics = Vec::new();
         for limit in [Self::estimated_limit, Self::confirmed_limit] {
             for (index, nodes) in sizes.iter().enumerate() {
-                let Some(figure) = limit(self, *nodes) else { continue };
-                let name = format!("{}, {}", figure.name, counted(nodes, "node"));
+                let Some(metric) = limit(self, *nodes) else { continue };
+                let name = format!("{}, {}", metric.name, counted(nodes, "node"));
                 let first = limit(self, sizes[0]).filter(|_| index > 0);
-                let ratio = first.map(|first| Figure::gain(format!("{name} ÷ {}", sizes[0]), figure.value / first.value, "times"));
-                figures.push(Figure { name, ..figure });
-                figures.extend(ratio);
+                let ratio = first.map(|first| HeadlineMetric::gain(format!("{name} ÷ {}", sizes[0]), metric.value / first.value, "times"));
+                metrics.push(HeadlineMetric { name, ..metric });
+                metrics.extend(ratio);
             }
         }
-        figures
+        metrics
     }
 }
 
@@ -167,7 +167,7 @@ impl fmt::Display for Results {
         for Row { nodes, users, failure, .. } in &self.rounds {
             failure.iter().try_for_each(|failure| writeln!(f, "{} with {users} users: {failure}", counted(nodes, "node")))?;
         }
-        write!(f, "{}", Figure::table(&self.figures()))
+        write!(f, "{}", HeadlineMetric::table(&self.metrics()))
     }
 }
 
@@ -182,7 +182,7 @@ mod tests {
     }
 
     fn values(results: &Results) -> Vec<String> {
-        results.figures().iter().map(|figure| format!("{} {}", figure.name, figure.value)).collect()
+        results.metrics().iter().map(|metric| format!("{} {}", metric.name, metric.value)).collect()
     }
 
     #[test]
@@ -202,7 +202,7 @@ mod tests {
     #[test]
     fn the_chart_shows_only_the_estimates_of_clusters_that_held() {
         let rounds = vec![row(1, 1, 9_000, 0.8), row(1, 4, 16_500, 0.5), row(1, 8, 90_000, 1.0)];
-        let svg = scaling::chart(&Results { node_cores: 1.0, rounds }.figures()).unwrap();
+        let svg = scaling::chart(&Results { node_cores: 1.0, rounds }.metrics()).unwrap();
         assert!(svg.matches("<circle").count() == 2 && svg.contains(">11.3k<") && svg.contains(">33k<"), "{svg}");
     }
 }

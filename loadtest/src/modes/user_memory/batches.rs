@@ -42,13 +42,13 @@ pub struct SignedIn {
 }
 
 pub fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[MonitoredNode]) -> Vec<Batch> {
-    let count = scenario.people.users.div_ceil(WORKERS_PER_BATCH * USERS_PER_NODE);
+    let count = scenario.population.users.div_ceil(WORKERS_PER_BATCH * USERS_PER_NODE);
     let batch = |(number, node): (u32, &MonitoredNode)| {
         let mut scenario = Scenario { fault: Vec::new(), seed: scenario.seed.wrapping_add(number.into()), ..scenario.clone() };
-        scenario.about = format!("batch {} of {count}; the headline results cover all batches", number + 1);
+        scenario.description = format!("batch {} of {count}; the headline results cover all batches", number + 1);
         let share = |total: u32| (total + number) / count;
-        scenario.people.accounts = Some(share(scenario.people.accounts()).max(scenario.rooms[0].members));
-        scenario.people.users = share(scenario.people.users);
+        scenario.population.accounts = Some(share(scenario.population.accounts()).max(scenario.rooms[0].members));
+        scenario.population.users = share(scenario.population.users);
         scenario.rooms[0].count = share(scenario.rooms[0].count).max(1);
         // A run reads its nodes' page tables every second, and only the first batch is displayed.
         let nodes = if number == 0 { vec![node.clone()] } else { Vec::new() };
@@ -69,7 +69,7 @@ impl Batch {
     /// Each call uses new names, so that the rooms of a failed call have no connected members.
     pub async fn create_dataset(&self) -> Result<Dataset> {
         static NEXT_ACCOUNT: AtomicU32 = AtomicU32::new(FIRST_ACCOUNT);
-        let count = self.scenario.people.accounts();
+        let count = self.scenario.population.accounts();
         let first = NEXT_ACCOUNT.fetch_add(count, Ordering::Relaxed);
         let accounts = first..first + count;
         let mut members: Vec<Vec<_>> =
@@ -105,7 +105,7 @@ impl Batch {
             user.tokens.expires_in_s = user.tokens.expires_in_s.saturating_sub(age_s);
         }
         let mut prepared = Prepared::existing(users, rooms, &self.options);
-        prepared.target_config.together = true;
+        prepared.target_config.is_cluster = true;
         prepared.settings.victim = self.options.addresses.last().copied();
         prepared.settings.show = Some(is_active);
         prepared.settings.backoff_max = Some(BACKOFF_MAX);

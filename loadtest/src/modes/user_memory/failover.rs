@@ -17,7 +17,7 @@ use super::batches::{self, Batch, Dataset, SignedIn, WORKERS_PER_BATCH};
 use super::hold;
 use super::monitor::Monitor;
 use super::probe::Probe;
-use super::results::{Results, clients_back, memory_figures, new_node_figures, nodes_busy};
+use super::results::{Results, clients_back, memory_metrics, new_node_metrics, nodes_busy};
 use crate::cluster::CpuSnapshot;
 use crate::modes::node::{self, TargetNodes};
 use crate::modes::run::ScenarioOptions;
@@ -25,7 +25,7 @@ use crate::modes::{output, user_limit};
 use crate::peers::usage::process_resident_bytes;
 use crate::process::{self, CpuCgroups, CpuQuota};
 use crate::realistic;
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::ReportFile;
 use crate::run::{self, Connected, Disconnects, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
 use crate::scenario::{Scenario, Span};
@@ -71,7 +71,7 @@ impl Options {
     fn apply(&self, mut scenario: Scenario, load: f64) -> Result<Scenario> {
         scenario.tls = self.tls;
         if let Some(members) = self.room_size {
-            scenario.rooms[0].members = members.min(scenario.people.accounts());
+            scenario.rooms[0].members = members.min(scenario.population.accounts());
         }
         if self.active {
             scenario.persona = realistic::scenario()?.persona;
@@ -86,9 +86,9 @@ impl Options {
             hold::insert_phases(&mut scenario, duration);
         }
         if let Some((duration, join)) = self.after_join.zip(scenario.phase.last_mut()) {
-            join.lasts = duration;
+            join.duration = duration;
         }
-        Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
+        Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].message))
     }
 }
 
@@ -107,7 +107,7 @@ pub async fn execute(
     let trust = options.tls.then(|| realistic::enable_tls(certificates.path(), &mut keys)).transpose()?;
     node.set.extend(keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)));
     let real_start_us = slow_time::real_us();
-    let monitor = Monitor::new(scenario.people.users);
+    let monitor = Monitor::new(scenario.population.users);
     let stop = run::StopSignal::default();
     let view = View::open(scenario, &stop, output.metrics).await?;
     let nodes = node.nodes.max(3);
@@ -176,11 +176,11 @@ struct Run<'a> {
 }
 
 /// What a stage measured besides the users' traffic, and whether that succeeded.
-type Measurement = (Option<Figure>, Result<()>);
+type Measurement = (Option<HeadlineMetric>, Result<()>);
 
 impl Run<'_> {
     fn print(&self, text: String) {
-        (self.on_event)(RunEvent::Wanted(text));
+        (self.on_event)(RunEvent::Instruction(text));
     }
 
     /// Unlike every other time, this is never slowed.
@@ -205,8 +205,8 @@ impl Run<'_> {
         if connected.is_empty() {
             return Ok(());
         }
-        let set_up = Figure::cost("set-up", self.real_elapsed().as_secs_f64(), "s");
-        results.add_figure(set_up.with_detail("of real time, until the users were connected"));
+        let set_up = HeadlineMetric::cost("set-up", self.real_elapsed().as_secs_f64(), "s");
+        results.add_metric(set_up.with_detail("of real time, until the users were connected"));
         // Both also cover the verification, during which clients may still be returning.
         let _slowed = slow_time::Measurement::start();
         let _limit = self.cgroups.map(CpuCgroups::limit).transpose()?;
@@ -219,10 +219,10 @@ impl Run<'_> {
         }
         let join_phase = phases.len() - 1;
         let kill_phase = join_phase - 1;
-        let held: Duration = phases[..kill_phase].iter().map(|phase| phase.lasts.duration()).sum();
+        let held: Duration = phases[..kill_phase].iter().map(|phase| phase.duration.duration()).sum();
         let elections = async {
             let count = hold::count_elections(&survivors[0], held).await;
-            (count.map(|count| Figure::cost("elections", count, "terms").with_detail("during the hold")), Ok(()))
+            (count.map(|count| HeadlineMetric::cost("elections", count, "terms").with_detail("during the hold")), Ok(()))
         };
         self.stage("hold", 0..kill_phase, elections, &mut connected, results).await?;
         let kill = self.kill(victim, kill_at.saturating_sub(held), probe);
@@ -250,8 +250,8 @@ impl Run<'_> {
             let on_event: RunEventSink<'b> = if connected.is_empty() { self.on_event } else { &|_| {} };
             let connect = async {
                 connected.push(self.connect(batch, dataset, signed_in.take(), on_event).await?);
-                self.monitor.add(batch.scenario.people.users);
-                let share = self.monitor.connections() as f64 / f64::from(self.scenario.people.users);
+                self.monitor.add(batch.scenario.population.users);
+                let share = self.monitor.connections() as f64 / f64::from(self.scenario.population.users);
                 slow_time::limit_set_up_speed(share * SET_UP_FACTOR_SHARE);
                 self.print(self.monitor.to_string());
                 anyhow::Ok(())
@@ -307,15 +307,15 @@ impl Run<'_> {
         let work = CpuSnapshot::around(self.cluster.group.as_deref(), &self.scenario.phase[phases.clone()], join(loads, measurement));
         let ((loaded, (own, outcome)), before, after) = work.await;
         outcome.unwrap_or_else(|error| results.fail(format!("{name}: {error:#}")));
-        let mut usage = after.figures_since(&before);
+        let mut usage = after.metrics_since(&before);
         let generator_cores: f64 = loaded.iter().flatten().map(|batch| batch.generator_cores()).sum();
-        usage.push(Figure::cost("generator CPU", generator_cores, "cores"));
+        usage.push(HeadlineMetric::cost("generator CPU", generator_cores, "cores"));
         let running: Vec<_> = self.nodes().into_iter().filter(|node| !node.has_exited()).collect();
         let limit_cores = self.cgroups.map(|cgroups| cgroups.quota().cores() * running.len() as f64);
         let busy = nodes_busy(&usage, limit_cores, run::machine().processors.into());
         usage.extend(busy);
-        usage.extend(memory_figures(resident_bytes(&running), self.empty_bytes, self.monitor.connections()));
-        usage.extend(slowed.figures());
+        usage.extend(memory_metrics(resident_bytes(&running), self.empty_bytes, self.monitor.connections()));
+        usage.extend(slowed.metrics());
         let mut own = Vec::from_iter(own);
         own.extend(self.new_node(running.len()).await.into_iter().flatten());
         let mut reports = Vec::new();
@@ -329,7 +329,7 @@ impl Run<'_> {
             }
         }
         let disconnects = connected.iter().map(|batch| &batch.disconnects).fold(Disconnects::default(), Disconnects::merge);
-        usage.push(Figure::cost("disconnects", disconnects.total() as f64, "connections").with_detail(disconnects.to_string()));
+        usage.push(HeadlineMetric::cost("disconnects", disconnects.total() as f64, "connections").with_detail(disconnects.to_string()));
         let displaced = connected.iter().map(|batch| batch.displaced).fold(DisplacedUsers::default(), DisplacedUsers::merge);
         own.extend(self.killed_us.take().and_then(|killed_us| clients_back(displaced, killed_us, run::unix_us())));
         self.check_nodes(name != "hold", results).await;
@@ -346,10 +346,10 @@ impl Run<'_> {
     }
 
     /// `None` before the join.
-    async fn new_node(&self, running_nodes: usize) -> Option<[Figure; 2]> {
+    async fn new_node(&self, running_nodes: usize) -> Option<[HeadlineMetric; 2]> {
         let nodes = self.nodes();
         let connections = hold::metric(nodes.get(self.cluster.nodes.len())?, "hubbub_edge_connections").await?;
-        Some(new_node_figures(connections, self.monitor.connections(), running_nodes, self.added_at.get()?.elapsed()))
+        Some(new_node_metrics(connections, self.monitor.connections(), running_nodes, self.added_at.get()?.elapsed()))
     }
 
     /// Fails the run if a node other than the killed one has exited. Its users move to other nodes, so their checks would pass.
@@ -377,7 +377,7 @@ impl Run<'_> {
         let seconds = killed_at.elapsed().as_secs_f64();
         let detail = probe.describe(&times);
         self.print(format!("{seconds:.2} s after the kill, {detail}"));
-        (Some(Figure::cost("failover", seconds, "s").with_detail(detail)), outcome)
+        (Some(HeadlineMetric::cost("failover", seconds, "s").with_detail(detail)), outcome)
     }
 
     /// The new node takes the killed node's client address, so that the users whom the others move can reach it, and its CPU limit.
@@ -395,6 +395,6 @@ impl Run<'_> {
         };
         let outcome = timeout(RECOVERY_TIMEOUT, join).await.context("the new node was not ready within two minutes").flatten();
         let detail = if outcome.is_ok() { "until a new node was ready" } else { "until the new node failed" };
-        (Some(Figure::cost("join", started.elapsed().as_secs_f64(), "s").with_detail(detail)), outcome)
+        (Some(HeadlineMetric::cost("join", started.elapsed().as_secs_f64(), "s").with_detail(detail)), outcome)
     }
 }

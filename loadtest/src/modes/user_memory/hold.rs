@@ -18,9 +18,9 @@ const JOIN_PHASE_MAX: Span = Span::from_us(120_000_000);
 pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
     let last = scenario.phase.len() - 1;
     let kill = scenario.phase[last].clone();
-    scenario.phase[last].lasts = kill.lasts.max(duration.min(KILL_PHASE_MAX));
-    scenario.phase.push(Phase { name: "join".to_owned(), lasts: kill.lasts.max(duration.min(JOIN_PHASE_MAX)), ..kill });
-    scenario.phase.insert(last, Phase { name: "hold".to_owned(), lasts: duration, load: 1.0, load_to: None, measured: true });
+    scenario.phase[last].duration = kill.duration.max(duration.min(KILL_PHASE_MAX));
+    scenario.phase.push(Phase { name: "join".to_owned(), duration: kill.duration.max(duration.min(JOIN_PHASE_MAX)), ..kill });
+    scenario.phase.insert(last, Phase { name: "hold".to_owned(), duration, load: 1.0, load_to: None, measured: true });
     for fault in &mut scenario.fault {
         fault.at = Span::from_us(fault.at.us() + duration.us());
     }
@@ -53,6 +53,6 @@ mod tests {
         insert_phases(&mut scenario, "10m".parse().unwrap());
         assert_eq!(scenario.phase.iter().map(|phase| phase.name.as_str()).collect::<Vec<_>>(), ["idle", "hold", "talk", "join"]);
         assert_eq!(scenario.fault[0].at.seconds(), 661.0);
-        assert_eq!(scenario.phase.iter().map(|phase| phase.lasts.seconds()).collect::<Vec<_>>(), [60.0, 600.0, 300.0, 120.0]);
+        assert_eq!(scenario.phase.iter().map(|phase| phase.duration.seconds()).collect::<Vec<_>>(), [60.0, 600.0, 300.0, 120.0]);
     }
 }

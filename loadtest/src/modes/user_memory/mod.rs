@@ -55,7 +55,7 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
     // Each member of a cluster costs CPU time even when idle, so `--nodes` may ask for fewer.
     if !failover || node.nodes == 1 {
         // The survivors of a kill must have room for all users.
-        node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE) + u32::from(*failover));
+        node.nodes = node.nodes.max(scenario.population.users.div_ceil(USERS_PER_NODE) + u32::from(*failover));
     }
     node.workers = node.workers.max(node.nodes);
     // The last value of a key wins, so those of `--set` follow.
@@ -65,10 +65,10 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
     if *failover {
         return failover::execute(scenario, cluster, node, options, deadline).await;
     }
-    let monitor = Monitor::new(scenario.people.users);
+    let monitor = Monitor::new(scenario.population.users);
     let nodes = OnceCell::new();
     let configure = |run_options: &mut run::Options| {
-        run_options.until_asleep = !skip_idle;
+        run_options.until_passive = !skip_idle;
         nodes.get_or_init(|| run_options.nodes.clone());
     };
     let started_nodes = || nodes.get().map_or(&[][..], Vec::as_slice);
@@ -80,7 +80,7 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
     };
     let results = |report: &mut RunReport| {
         if !skip_idle {
-            report.set_figures(headline::user_memory(report));
+            report.set_metrics(headline::user_memory(report));
         }
     };
     let mut running = pin!(execute(&scenario, "crowd", &node, &options.output, configure, results));
@@ -112,7 +112,7 @@ fn default_overrides(is_failover: bool, is_cluster: bool) -> Result<Vec<ConfigOv
 
 /// Shortens the first phase, and moves the faults, which all follow it, forward by the same time.
 fn shorten_idle_phase(scenario: &mut Scenario) {
-    let saved_us = std::mem::replace(&mut scenario.phase[0].lasts, SHORT_IDLE).us() - SHORT_IDLE.us();
+    let saved_us = std::mem::replace(&mut scenario.phase[0].duration, SHORT_IDLE).us() - SHORT_IDLE.us();
     for fault in &mut scenario.fault {
         fault.at = Span::from_us(fault.at.us() - saved_us);
     }

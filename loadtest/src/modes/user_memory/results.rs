@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::report::{Figure, Integrity, RunReport, Verdict, judge, slow_time};
+use crate::report::{HeadlineMetric, Integrity, RunReport, Verdict, judge, slow_time};
 use crate::run::DisplacedUsers;
 
 #[derive(Default)]
 pub struct Results {
-    figures: Vec<Figure>,
+    metrics: Vec<HeadlineMetric>,
     has_stage: bool,
     /// The first report with the worst result, of all stages and batches.
     worst: Option<RunReport>,
@@ -21,55 +21,62 @@ impl Results {
         }
     }
 
-    pub fn add_figure(&mut self, figure: Figure) {
-        self.figures.push(figure);
+    pub fn add_metric(&mut self, metric: HeadlineMetric) {
+        self.metrics.push(metric);
     }
 
     /// Adds the reports of a stage's batches, its use of resources and its own figures, and returns a description. The figures that every
     /// stage has are named after it from the second stage on, such as `delivery p99 (kill)`.
-    pub fn add_stage(&mut self, stage: &str, reports: Vec<RunReport>, usage: Vec<Figure>, own: Vec<Figure>, detail: String) -> String {
+    pub fn add_stage(
+        &mut self,
+        stage: &str,
+        reports: Vec<RunReport>,
+        usage: Vec<HeadlineMetric>,
+        own: Vec<HeadlineMetric>,
+        detail: String,
+    ) -> String {
         let sum = |count: fn(&Integrity) -> u64| reports.iter().map(|report| count(&report.integrity)).sum::<u64>();
         let acked = sum(|it| it.acked);
-        let asked = sum(|it| it.asked);
+        let asked = sum(|it| it.submitted);
         let delivered = sum(|it| it.delivered);
         let due = sum(|it| it.due);
         let totals = format!(
             "{acked} of {asked} posts acknowledged and {delivered} of {due} deliveries so far; {} histories audited",
             sum(|it| it.rooms_audited)
         );
-        let violations = sum(|it| it.lost + it.doubled + it.reordered + it.unauthorised + it.wrong);
-        let mut figures = vec![
-            Figure::gain("verified", sum(|it| it.receivers) as f64, "connections").with_detail(detail),
-            Figure::cost("integrity", violations as f64, "violations").with_detail(totals),
+        let violations = sum(|it| it.lost + it.duplicated + it.reordered + it.unauthorised + it.wrong);
+        let mut metrics = vec![
+            HeadlineMetric::gain("verified", sum(|it| it.receivers) as f64, "connections").with_detail(detail),
+            HeadlineMetric::cost("integrity", violations as f64, "violations").with_detail(totals),
         ];
         for (action, name, counted) in [("deliver", "delivery p99", "deliveries"), ("resume", "reconnect p99", "reconnects")] {
             let latencies = RunReport::merged_latencies(&reports, action);
             if !latencies.is_empty() {
                 let detail = format!("{} {counted} during the {stage}, p50 {:.1} ms", latencies.count(), latencies.ms(0.5));
-                figures.push(Figure::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
+                metrics.push(HeadlineMetric::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
             }
         }
         for (action, name) in [("post", "posts"), ("deliver", "deliveries")] {
             let rates = reports.iter().filter_map(|report| report.action(action)).map(|counted| counted.per_second);
-            figures.push(Figure::gain(name, rates.fold(0.0, |sum, rate| sum + rate), "per second"));
+            metrics.push(HeadlineMetric::gain(name, rates.fold(0.0, |sum, rate| sum + rate), "per second"));
         }
         let note = slow_time::note(&usage);
-        figures.extend(usage);
+        metrics.extend(usage);
         if std::mem::replace(&mut self.has_stage, true) {
-            figures.iter_mut().for_each(|figure| figure.name = format!("{} ({stage})", figure.name));
+            metrics.iter_mut().for_each(|metric| metric.name = format!("{} ({stage})", metric.name));
         }
-        figures.extend(own);
+        metrics.extend(own);
         for reason in reports.iter().filter_map(|report| report.integrity.unfinished.as_ref()) {
             self.fail(format!("{stage}: {reason}"));
         }
         self.worst = self.worst.take().into_iter().chain(reports).rev().max_by_key(|report| report.exit_code);
         let mut lines = vec![format!("after the {stage}:")];
-        lines.extend(Figure::table(&figures).to_string().lines().map(str::to_owned));
+        lines.extend(HeadlineMetric::table(&metrics).to_string().lines().map(str::to_owned));
         lines.extend(note);
-        let violations = self.worst.iter().flat_map(|report| &report.integrity.offences).take(3);
-        lines.extend(violations.map(|violation| format!("VIOLATION: {}", violation.what)));
+        let violations = self.worst.iter().flat_map(|report| &report.integrity.violations).take(3);
+        lines.extend(violations.map(|violation| format!("VIOLATION: {}", violation.description)));
         lines.extend(self.failures.iter().map(|reason| format!("FAILED: {reason}")));
-        self.figures.extend(figures);
+        self.metrics.extend(metrics);
         lines.join("\n  ")
     }
 
@@ -77,7 +84,7 @@ impl Results {
     pub fn report(&self) -> anyhow::Result<RunReport> {
         let failures = self.failures.join("; ");
         let Some(worst) = self.worst.clone() else { anyhow::bail!(failures) };
-        let mut report = RunReport { figures: self.figures.clone(), ..worst };
+        let mut report = RunReport { metrics: self.metrics.clone(), ..worst };
         if !failures.is_empty() {
             report.integrity.unfinished = Some(failures);
             report.verdict = Verdict::Red;
@@ -89,45 +96,45 @@ impl Results {
 
 /// The time from the kill until the last of the killed node's clients was connected again. It is a lower bound if some are still offline,
 /// and `None` if the node had no clients. Both times are Unix time.
-pub fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Option<Figure> {
+pub fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Option<HeadlineMetric> {
     let total = users.back + users.offline;
     let until_us = if users.offline == 0 { users.last_back_us } else { now_us };
     let bound = if users.offline == 0 { "" } else { "at least: only " };
     let detail = format!("{bound}{} of the killed node's {total} clients reconnected", users.back);
-    (total > 0).then(|| Figure::cost("clients back", until_us.saturating_sub(killed_us) as f64 / 1e6, "s").with_detail(detail))
+    (total > 0).then(|| HeadlineMetric::cost("clients back", until_us.saturating_sub(killed_us) as f64 / 1e6, "s").with_detail(detail))
 }
 
 /// The nodes' share of the CPU time that they could have used: `limit_cores` together or, without a limit, what the other processes leave
 /// of `machine_cores`. `usage` has the figures of a `CpuSnapshot`.
-pub fn nodes_busy(usage: &[Figure], limit_cores: Option<f64>, machine_cores: f64) -> Option<Figure> {
-    let cores = |name: &str| usage.iter().find(|figure| figure.name == name).map(|figure| figure.value);
+pub fn nodes_busy(usage: &[HeadlineMetric], limit_cores: Option<f64>, machine_cores: f64) -> Option<HeadlineMetric> {
+    let cores = |name: &str| usage.iter().find(|metric| metric.name == name).map(|metric| metric.value);
     let used = cores("nodes CPU")?;
     let (available, source) = match limit_cores {
         Some(limit) => (limit, "--node-cpu allows"),
         None => (used + (machine_cores - cores("machine CPU")?).max(0.0), "other processes leave"),
     };
     Some(
-        Figure::cost("nodes busy", used * 100.0 / available.max(f64::EPSILON), "%")
+        HeadlineMetric::cost("nodes busy", used * 100.0 / available.max(f64::EPSILON), "%")
             .with_detail(format!("of the {available:.2} cores that {source}")),
     )
 }
 
 /// `empty_bytes` is what the nodes used before they had any account.
-pub fn memory_figures(bytes: u64, empty_bytes: u64, users: u64) -> [Figure; 2] {
+pub fn memory_metrics(bytes: u64, empty_bytes: u64, users: u64) -> [HeadlineMetric; 2] {
     let growth = format!("{} without the memory of the empty nodes", bytes.saturating_sub(empty_bytes) / users.max(1));
     [
-        Figure::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files"),
-        Figure::cost("memory per user", (bytes / users.max(1)) as f64, "bytes").with_detail(growth),
+        HeadlineMetric::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files"),
+        HeadlineMetric::cost("memory per user", (bytes / users.max(1)) as f64, "bytes").with_detail(growth),
     ]
 }
 
 /// `nodes` counts the running ones, including the new one, which was started `age` ago.
-pub fn new_node_figures(connections: f64, users: u64, nodes: usize, age: Duration) -> [Figure; 2] {
+pub fn new_node_metrics(connections: f64, users: u64, nodes: usize, age: Duration) -> [HeadlineMetric; 2] {
     let even = users as f64 / nodes as f64;
     let detail = format!("of an even {even:.0} connections, {} s after its start", age.as_secs());
     [
-        Figure::gain("new node", connections, "connections").with_detail("at the end of the join"),
-        Figure::gain("new node's share", connections * 100.0 / even, "%").with_detail(detail),
+        HeadlineMetric::gain("new node", connections, "connections").with_detail("at the end of the join"),
+        HeadlineMetric::gain("new node's share", connections * 100.0 / even, "%").with_detail(detail),
     ]
 }
 
@@ -147,14 +154,14 @@ mod tests {
     #[test]
     fn a_failed_stage_keeps_the_earlier_results_and_fails_the_run() {
         let mut results = Results::default();
-        let usage = |cores| vec![Figure::cost("store CPU", cores, "cores")];
-        results.add_figure(Figure::cost("set-up", 60.0, "s"));
+        let usage = |cores| vec![HeadlineMetric::cost("store CPU", cores, "cores")];
+        results.add_metric(HeadlineMetric::cost("set-up", 60.0, "s"));
         results.add_stage("hold", vec![batch(1_000), batch(2_000)], usage(0.5), Vec::new(), String::new());
         assert_eq!(results.report().unwrap().exit_code, judge::GREEN);
         results.fail("kill: a worker exited".to_owned());
         assert!(results.add_stage("kill", Vec::new(), usage(0.25), Vec::new(), String::new()).ends_with("FAILED: kill: a worker exited"));
         let report = results.report().unwrap();
-        let value = |name: &str| report.figures.iter().find(|figure| figure.name == name).unwrap().value;
+        let value = |name: &str| report.metrics.iter().find(|metric| metric.name == name).unwrap().value;
         assert_eq!(["verified", "delivery p99", "verified (kill)"].map(value), [10.0, 2.0, 0.0]);
         assert_eq!(["set-up", "deliveries", "store CPU", "store CPU (kill)"].map(value), [60.0, 3.0, 0.5, 0.25]);
         assert_eq!(report.exit_code, judge::RED);
@@ -171,17 +178,17 @@ mod tests {
     #[test]
     fn clients_are_back_only_when_none_is_offline() {
         let seconds = |offline, back| {
-            clients_back(DisplacedUsers { offline, back, last_back_us: 4_000_000 }, 1_000_000, 9_000_000).map(|figure| figure.value)
+            clients_back(DisplacedUsers { offline, back, last_back_us: 4_000_000 }, 1_000_000, 9_000_000).map(|metric| metric.value)
         };
         assert_eq!([seconds(0, 5), seconds(1, 4), seconds(0, 0)], [Some(3.0), Some(8.0), None]);
     }
 
     #[test]
     fn shares_are_relative_to_what_the_nodes_could_have() {
-        let usage = [Figure::cost("nodes CPU", 3.0, "cores"), Figure::cost("machine CPU", 8.0, "cores")];
+        let usage = [HeadlineMetric::cost("nodes CPU", 3.0, "cores"), HeadlineMetric::cost("machine CPU", 8.0, "cores")];
         assert_eq!([Some(4.0), None].map(|limit| nodes_busy(&usage, limit, 10.0).unwrap().value), [75.0, 60.0]);
-        assert_eq!(new_node_figures(40.0, 200, 4, Duration::ZERO)[1].value, 80.0);
-        let [_, per_user] = memory_figures(12_000, 2_000, 10);
+        assert_eq!(new_node_metrics(40.0, 200, 4, Duration::ZERO)[1].value, 80.0);
+        let [_, per_user] = memory_metrics(12_000, 2_000, 10);
         assert!(per_user.value == 1_200.0 && per_user.detail.starts_with("1000 "), "{per_user:?}");
     }
 

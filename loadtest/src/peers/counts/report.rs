@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use super::{Count, Workload};
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
 
@@ -45,15 +45,15 @@ impl fmt::Display for Workload {
 }
 
 impl Benchmark for Report {
-    fn figures(&self) -> Vec<Figure> {
+    fn metrics(&self) -> Vec<HeadlineMetric> {
         let counts = self.per_operation.iter().flat_map(|(workload, counts)| {
-            counts.iter().map(move |(count, value)| Figure::cost(format!("{workload}: {count}"), *value, "per operation"))
+            counts.iter().map(move |(count, value)| HeadlineMetric::cost(format!("{workload}: {count}"), *value, "per operation"))
         });
         let idle = self
             .idle
             .iter()
             .flat_map(|it| [("idle: CPU ms", it.cpu_ms_per_second), ("idle: context switches", it.context_switches_per_second)]);
-        counts.chain(idle.map(|(name, value)| Figure::cost(name, value, "per second"))).collect()
+        counts.chain(idle.map(|(name, value)| HeadlineMetric::cost(name, value, "per second"))).collect()
     }
 }
 

@@ -147,7 +147,7 @@ impl Trial<'_> {
         let setup = Setup { cpus, overrides, ..Setup::new(self.server, folder, self.processors, layout, false) };
         let mut running = hubbub::launch(&setup)?;
         if let Server::Hubbub(node) = &mut running.server {
-            process::runtime()?.block_on(node.restart_within(prefix))?;
+            process::runtime()?.block_on(node.restart_with_prefix(prefix))?;
         }
         Testbed::new(running)
     }

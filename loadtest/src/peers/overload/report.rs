@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::counting::Counts;
-use crate::report::Figure;
+use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
 
@@ -97,17 +97,17 @@ impl Report {
 }
 
 impl Benchmark for Report {
-    fn figures(&self) -> Vec<Figure> {
-        let mut figures = Vec::new();
+    fn metrics(&self) -> Vec<HeadlineMetric> {
+        let mut metrics = Vec::new();
         for Run { server, phases, recovery_s, .. } in &self.runs {
             for phase in phases.iter().filter(|phase| phase.multiple >= 1.0) {
                 let name = |what: &str| format!("{server}: {what} at {}×", phase.multiple);
-                figures.push(Figure::gain(name("live deliveries"), phase.live_deliveries_per_second, "/s"));
-                figures.push(Figure::cost(name("p99"), phase.delivery_p99_ms, "ms"));
+                metrics.push(HeadlineMetric::gain(name("live deliveries"), phase.live_deliveries_per_second, "/s"));
+                metrics.push(HeadlineMetric::cost(name("p99"), phase.delivery_p99_ms, "ms"));
             }
-            figures.extend(recovery_s.map(|seconds| Figure::cost(format!("{server}: recovery"), seconds, "s")));
+            metrics.extend(recovery_s.map(|seconds| HeadlineMetric::cost(format!("{server}: recovery"), seconds, "s")));
         }
-        figures
+        metrics
     }
 }
 

@@ -91,8 +91,8 @@ pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
         }
     }
     rows.extend(cpu_row(first, second));
-    let results = first.iter().flat_map(|run| &run.figures).filter(|figure| !slow_time::is_condition(figure));
-    for name in distinct(results.map(|figure| figure.name.as_str())) {
+    let results = first.iter().flat_map(|run| &run.metrics).filter(|metric| !slow_time::is_condition(metric));
+    for name in distinct(results.map(|metric| metric.name.as_str())) {
         rows.extend(headline_row(name, first, second));
     }
     Comparison { caveats: caveats(first, second), runs: (first.len(), second.len()), rows }
@@ -114,7 +114,7 @@ fn is_same_scenario(first: &[RunReport], second: &[RunReport]) -> bool {
 
 /// Whether all runs have the same factor of slow time, or none.
 pub(crate) fn has_one_factor(first: &[RunReport], second: &[RunReport]) -> bool {
-    first.iter().chain(second).all(|run| slow_time::factor(&run.figures) == slow_time::factor(&first[0].figures))
+    first.iter().chain(second).all(|run| slow_time::factor(&run.metrics) == slow_time::factor(&first[0].metrics))
 }
 
 fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
@@ -131,13 +131,13 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
     for (side, runs) in [("first", first), ("second", second)] {
         for (index, run) in runs.iter().enumerate() {
             let name = if runs.len() == 1 { format!("the {side} run") } else { format!("run {} of the {side} side", index + 1) };
-            if !run.generator.certified && !run.has_only_figures() {
+            if !run.generator.certified && !run.has_only_metrics() {
                 caveats.push(format!("{name} is not certified: {}", run.generator.reasons.join("; ")));
             }
             if run.verdict == Verdict::Red {
                 caveats.push(format!("{name} is red: it failed or did not finish its integrity checks"));
             }
-            if slow_time::saturated_s(&run.figures) > 0.0 {
+            if slow_time::saturated_s(&run.metrics) > 0.0 {
                 caveats.push(format!("{name} saturated the real machine in slow time"));
             }
             if run.stopped_s.is_some() {
@@ -180,11 +180,11 @@ fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
 /// Compares a result that has one value per run, by rank only.
 fn headline_row(name: &str, first: &[RunReport], second: &[RunReport]) -> Option<Row> {
     let values = |runs: &[RunReport]| -> Vec<f64> {
-        runs.iter().filter_map(|run| run.figures.iter().find(|figure| figure.name == name)).map(|figure| figure.value).collect()
+        runs.iter().filter_map(|run| run.metrics.iter().find(|metric| metric.name == name)).map(|metric| metric.value).collect()
     };
     let a = values(first);
     let b = values(second);
-    let less_is_better = first.iter().flat_map(|run| &run.figures).find(|figure| figure.name == name)?.less_is_better;
+    let less_is_better = first.iter().flat_map(|run| &run.metrics).find(|metric| metric.name == name)?.less_is_better;
     if b.is_empty() {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::measure::{ActionKind, Latencies, Tally};
-use crate::report::{Figure, Slice, Sliced};
+use crate::report::{HeadlineMetric, Slice, Sliced};
 
 /// Builds a run of `slices` slices; `times_us` returns each slice's post latencies.
 fn run(slices: usize, times_us: impl Fn(usize) -> Vec<u64>) -> RunReport {
@@ -32,7 +32,7 @@ fn change(first: &[RunReport], second: &[RunReport], name: &str) -> Change {
 
 #[test]
 fn different_factors_of_slow_time_are_a_caveat_and_no_result() {
-    let slowed = |factor| [RunReport { figures: slow_time::figures(factor, 2, slow_time::MachineLoad::default()), ..noisy_run(5, 1_000) }];
+    let slowed = |factor| [RunReport { metrics: slow_time::metrics(factor, 2, slow_time::MachineLoad::default()), ..noisy_run(5, 1_000) }];
     let is_flagged = |second: &[RunReport]| compare(&slowed(4), second).caveats.iter().any(|caveat| caveat.contains("slow time"));
     assert!(!is_flagged(&slowed(4)) && is_flagged(&slowed(5)) && is_flagged(&[noisy_run(5, 1_000)]));
     assert!(compare(&slowed(4), &slowed(5)).rows.iter().all(|row| row.name.starts_with("post")));
@@ -87,8 +87,8 @@ fn per_run_results_need_four_runs_on_each_side() {
     let side = |values: &[f64]| -> Vec<RunReport> {
         let with = |value: &f64| {
             let mut run = run(6, |_| vec![1]);
-            run.figures =
-                vec![Figure { name: "back".into(), value: *value, unit: "s".into(), less_is_better: true, detail: String::new() }];
+            run.metrics =
+                vec![HeadlineMetric { name: "back".into(), value: *value, unit: "s".into(), less_is_better: true, detail: String::new() }];
             run
         };
         values.iter().map(with).collect()

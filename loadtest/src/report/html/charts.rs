@@ -5,7 +5,7 @@ use super::chart::{Chart, SERIES_COLOURS, Series, downsample};
 use super::markup::Markup;
 use crate::measure::Samples;
 use crate::report::diagnosis::{Diagnosis, NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
-use crate::report::{Beat, Moment, RunReport, judge};
+use crate::report::{Moment, RunReport, SecondLatency, judge};
 
 /// The actions in the percentile chart, most important first. It shows as many as there are colours.
 const SPECTRUM: [&str; 6] = ["deliver", "viewer_deliver", "post", "replay", "resume", "page"];
@@ -60,7 +60,7 @@ fn percentile(one_in: f64) -> String {
 }
 
 /// A delivery without a marker, such as a reaction, is counted but has no latency.
-fn has_latency(stats: &&Beat) -> bool {
+fn has_latency(stats: &&SecondLatency) -> bool {
     stats.max_us > 0
 }
 
@@ -68,7 +68,7 @@ fn over_time(report: &RunReport, action: &str, title: &str, out: &mut Markup) {
     if report.action(action).is_none() {
         return;
     }
-    let points_of = |value: fn(&Beat) -> u64, fold: fn(&Samples) -> f64| {
+    let points_of = |value: fn(&SecondLatency) -> u64, fold: fn(&Samples) -> f64| {
         let at = |moment: &Moment| {
             moment.actions.get(action).filter(has_latency).map_or(f64::NAN, |stats| (value(stats) as f64 / 1000.0).max(0.001))
         };

@@ -26,12 +26,12 @@ pub fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     write_head(&mut out, &format!("{} · {} · Hubbub load run", Conclusion::of(report).title(), report.scenario.name));
     banner(report, diagnosis, &mut out);
     out.raw("<main>");
-    if report.has_only_figures() {
+    if report.has_only_metrics() {
         tiles::write(report, &mut out);
         out.raw("</main></body></html>\n");
         return out.into_string();
     }
-    if !report.integrity.offences.is_empty() {
+    if !report.integrity.violations.is_empty() {
         out.paragraph("offences", sections::violations(&report.integrity, usize::MAX).join("\n"));
     }
     sections::notes(report, &mut out);
@@ -69,7 +69,7 @@ fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
     out.open("header", conclusion.class()).raw("<div>");
     if conclusion != Conclusion::Passed {
         out.element("h1", "", conclusion.title()).paragraph("", summary::failure_reason(report));
-    } else if report.has_only_figures() {
+    } else if report.has_only_metrics() {
         out.element("h1", "", &report.mode);
     } else {
         out.element("h1", "", conclusion.title());

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::axis::{Axis, format_compact};
 use super::markup::Markup;
-use crate::report::{Figure, slow_time};
+use crate::report::{HeadlineMetric, slow_time};
 
 /// The name of a cluster's figure starts with this, as in `estimated limit, 4 nodes`.
 pub const ESTIMATED_LIMIT: &str = "estimated limit";
@@ -31,8 +31,8 @@ text{font:13px system-ui,sans-serif;fill:var(--soft)}.middle{text-anchor:middle}
 ";
 
 /// Fails unless the figures have estimates for at least two sizes.
-pub fn chart(figures: &[Figure]) -> Result<String> {
-    let limits: BTreeMap<u32, f64> = figures.iter().filter_map(estimated_limit).collect();
+pub fn chart(metrics: &[HeadlineMetric]) -> Result<String> {
+    let limits: BTreeMap<u32, f64> = metrics.iter().filter_map(estimated_limit).collect();
     ensure!(
         limits.len() >= 2,
         "a chart needs the estimated limits of at least two cluster sizes, and the report has {}; \
@@ -46,7 +46,7 @@ pub fn chart(figures: &[Figure]) -> Result<String> {
     out.element("title", "", TITLE).raw("<style>").raw(STYLE).raw("</style>\n");
     out.raw(&format!("<rect x=\"0.5\" y=\"0.5\" width=\"{}\" height=\"{}\" rx=\"8\"/>\n", WIDTH - 1.0, HEIGHT - 1.0));
     label(&mut out, "title", 16.0, 28.0, TITLE);
-    label(&mut out, "note", 16.0, 48.0, &conditions(figures));
+    label(&mut out, "note", 16.0, 48.0, &conditions(metrics));
     plot(&mut out, &points);
     label(&mut out, "middle", (LEFT + RIGHT) / 2.0, HEIGHT - 12.0, "Nodes");
     out.raw("<g transform=\"rotate(-90)\">");
@@ -56,18 +56,18 @@ pub fn chart(figures: &[Figure]) -> Result<String> {
 }
 
 /// The nodes and users of an estimate. The ratio of two estimates has a similar name, but another unit.
-fn estimated_limit(figure: &Figure) -> Option<(u32, f64)> {
-    let size = figure.name.strip_prefix(ESTIMATED_LIMIT)?.strip_prefix(", ")?;
+fn estimated_limit(metric: &HeadlineMetric) -> Option<(u32, f64)> {
+    let size = metric.name.strip_prefix(ESTIMATED_LIMIT)?.strip_prefix(", ")?;
     let nodes: u32 = size.split_once(' ')?.0.parse().ok()?;
-    (figure.unit == "users" && nodes > 0 && figure.value > 0.0).then_some((nodes, figure.value))
+    (metric.unit == "users" && nodes > 0 && metric.value > 0.0).then_some((nodes, metric.value))
 }
 
-fn conditions(figures: &[Figure]) -> String {
-    let mut text = match slow_time::factor(figures) {
+fn conditions(metrics: &[HeadlineMetric]) -> String {
+    let mut text = match slow_time::factor(metrics) {
         1 => "Measured in real time".to_owned(),
         factor => format!("Measured in slow time with a factor of {factor}"),
     };
-    let saturated_s = slow_time::saturated_s(figures);
+    let saturated_s = slow_time::saturated_s(metrics);
     if saturated_s > 0.0 {
         text += &format!("; the real machine was saturated for {saturated_s} s");
     }
@@ -117,8 +117,8 @@ mod tests {
     use super::*;
     use crate::report::slow_time::MachineLoad;
 
-    fn estimates(limits: &[(u32, f64)]) -> Vec<Figure> {
-        limits.iter().map(|(nodes, users)| Figure::gain(format!("{ESTIMATED_LIMIT}, {nodes} nodes"), *users, "users")).collect()
+    fn estimates(limits: &[(u32, f64)]) -> Vec<HeadlineMetric> {
+        limits.iter().map(|(nodes, users)| HeadlineMetric::gain(format!("{ESTIMATED_LIMIT}, {nodes} nodes"), *users, "users")).collect()
     }
 
     fn assert_contains(svg: &str, texts: &[&str]) {
@@ -144,8 +144,8 @@ mod tests {
     fn slow_time_and_saturation_are_stated() {
         let mut load = MachineLoad::default();
         load.add_second(99.0);
-        let figures = [estimates(&[(2, 100.0), (4, 150.0)]), slow_time::figures(14, 2, load)].concat();
-        assert_contains(&chart(&figures).unwrap(), &["slow time with a factor of 14; the real machine was saturated for 1 s"]);
+        let metrics = [estimates(&[(2, 100.0), (4, 150.0)]), slow_time::metrics(14, 2, load)].concat();
+        assert_contains(&chart(&metrics).unwrap(), &["slow time with a factor of 14; the real machine was saturated for 1 s"]);
     }
 
     #[test]

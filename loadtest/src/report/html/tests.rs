@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::measure::{ActionKind, Tally};
-use crate::report::{Beat, Fault, Moment, Node, NodeMoment, Offence, Offending, Phase, ScenarioEcho, Threshold, Verdict};
+use crate::report::{
+    Fault, Moment, Node, NodeMoment, Phase, ReportedViolation, ScenarioEcho, SecondLatency, Threshold, Verdict, ViolationKind,
+};
 
 fn page(report: &RunReport) -> String {
     page_with(report, &Diagnosis::default())
@@ -40,7 +42,7 @@ fn failed_report() -> RunReport {
     report.exit_code = 1;
     report.integrity.lost = 3;
     let description = "user 7 never got seq 41: \"<img>\"".to_owned();
-    report.integrity.offences = vec![Offence { kind: Offending::Lost, room: "r-1".into(), seq: Some(41), what: description }];
+    report.integrity.violations = vec![ReportedViolation { kind: Offending::Lost, room: "r-1".into(), seq: Some(41), description }];
     report
 }
 
@@ -91,7 +93,7 @@ fn page_shows_charts_faults_thresholds_and_certification() {
 fn chart_lines_end_with_the_last_phase() {
     let mut audited = report();
     // Late reactions are counted but have no latency.
-    let late = || [("deliver".to_owned(), Beat { count: 9, ..Beat::default() })].into();
+    let late = || [("deliver".to_owned(), SecondLatency { count: 9, ..SecondLatency::default() })].into();
     audited.timeline.extend((10..14).map(|n| Moment { at_s: f64::from(n) + 1.0, actions: late(), ..Moment::default() }));
     let charts = |report: &RunReport| {
         let page = page(report);

@@ -3,11 +3,11 @@
 use super::markup::Markup;
 use crate::report::screen::{grouped, ms};
 use crate::report::table::number;
-use crate::report::{Figure, RunReport};
+use crate::report::{HeadlineMetric, RunReport};
 
 pub fn write(report: &RunReport, out: &mut Markup) {
     out.open("div", "tiles");
-    for Figure { name, value, unit, detail, .. } in &report.figures {
+    for HeadlineMetric { name, value, unit, detail, .. } in &report.metrics {
         tile(out, "tile", name, &number(*value), unit, detail);
     }
     for (action, name) in [("deliver", "Delivery"), ("viewer_deliver", "Delivery to viewers"), ("post", "Acknowledgement")] {
@@ -17,7 +17,7 @@ pub fn write(report: &RunReport, out: &mut Markup) {
     }
     for (action, name) in [("deliver", "Deliveries"), ("viewer_deliver", "Deliveries to viewers"), ("post", "Posts")] {
         let Some(stats) = report.action(action) else { continue };
-        let refused = match (stats.refused, stats.put_off) {
+        let refused = match (stats.refused, stats.deferred) {
             (0, 0) => String::new(),
             (refused, deferred) => format!(", {refused} refused, {deferred} retried"),
         };
@@ -26,7 +26,7 @@ pub fn write(report: &RunReport, out: &mut Markup) {
     }
     let integrity = &report.integrity;
     let lost = integrity.due.saturating_sub(integrity.delivered);
-    if !report.has_only_figures() {
+    if !report.has_only_metrics() {
         let (value, detail) = match integrity.unfinished {
             Some(_) => ("unknown".to_owned(), format!("{} arrived", grouped(integrity.delivered))),
             None => (grouped(lost), format!("of {} in the whole run", grouped(integrity.due))),

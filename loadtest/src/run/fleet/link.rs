@@ -32,10 +32,9 @@ struct HandshakeRequest {
 #[derive(Debug, Serialize, Deserialize)]
 enum HandshakeResponse {
     /// The worker is accepted. `unix_us` is the coordinator's clock, as Unix time in microseconds.
-    Welcome {
-        unix_us: u64,
-    },
-    Unwelcome(String),
+    Welcome { unix_us: u64 },
+    #[serde(rename = "Unwelcome")]
+    Rejected(String),
 }
 
 pub struct Link {
@@ -68,7 +67,7 @@ impl Link {
         let response = response.ok().transpose()?.flatten();
         match response.with_context(|| format!("{coordinator} is not a hubbub-bench coordinator"))? {
             HandshakeResponse::Welcome { unix_us: remote_us } => Ok((link, clock_offset_us(sent_us, remote_us, unix_us()))),
-            HandshakeResponse::Unwelcome(reason) => bail!("the coordinator at {coordinator} rejected this worker: {reason}"),
+            HandshakeResponse::Rejected(reason) => bail!("the coordinator at {coordinator} rejected this worker: {reason}"),
         }
     }
 
@@ -85,7 +84,7 @@ impl Link {
             None
         };
         if let Some(reason) = rejection {
-            send(&mut link.writer, &HandshakeResponse::Unwelcome(reason.clone())).await?;
+            send(&mut link.writer, &HandshakeResponse::Rejected(reason.clone())).await?;
             bail!(reason);
         }
         send(&mut link.writer, &HandshakeResponse::Welcome { unix_us: unix_us() }).await?;

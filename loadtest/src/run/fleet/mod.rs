@@ -69,12 +69,12 @@ pub struct WorkerOptions {
     pub workers: u32,
     pub kind: WorkerKind,
     /// Additional remote workers.
-    pub guests: Option<RemoteWorkers>,
+    pub remote: Option<RemoteWorkers>,
 }
 
 impl WorkerOptions {
     pub fn total(&self) -> u32 {
-        self.workers + self.guests.map_or(0, |remote| remote.count)
+        self.workers + self.remote.map_or(0, |remote| remote.count)
     }
 }
 
@@ -89,11 +89,11 @@ impl Fleet {
     ) -> Result<Self> {
         let (inbox, messages) = mpsc::channel(QUEUE_MAX);
         let mut fleet = Self { commands: Vec::new(), inbox, messages, children: Vec::new() };
-        if options.total() == 1 && options.guests.is_none() {
+        if options.total() == 1 && options.remote.is_none() {
             fleet.add_thread(job(0));
             return Ok(fleet);
         }
-        let mut listener = WorkerListener::open(options.guests.map(|remote| remote.listen)).await?;
+        let mut listener = WorkerListener::open(options.remote.map(|remote| remote.listen)).await?;
         for worker in 0..options.workers {
             let child = match options.kind {
                 WorkerKind::Process if is_audience => {
@@ -108,7 +108,7 @@ impl Fleet {
             let link = listener.accept(LOCAL_START_TIMEOUT).await.context("a worker did not connect within 30 s")?;
             fleet.add_connected((link.reader, link.writer), job(worker), child).await?;
         }
-        if let Some(RemoteWorkers { count, .. }) = options.guests {
+        if let Some(RemoteWorkers { count, .. }) = options.remote {
             let WorkerListener { address, key, .. } = &listener;
             let key = if preset_key().is_some() { format!("\"${KEY_ENV}\"") } else { key.clone() };
             on_instruction(format!(

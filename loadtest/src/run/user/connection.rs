@@ -21,7 +21,7 @@ use crate::client::frame::{self, Incoming};
 use crate::client::{Error, Socket, Stream, Target};
 use crate::history::{Entry, Recorder};
 use crate::measure::ActionKind;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 use crate::run::account::Accounts;
 use crate::run::accounting::Accounting;
 use crate::run::clock::{RunClock, unix_us};

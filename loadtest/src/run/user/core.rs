@@ -15,7 +15,7 @@ use crate::client::handshake;
 use crate::client::outbox::Outbox;
 use crate::history::{Entry, RequestKey};
 use crate::measure::ActionKind;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 use crate::run::accounting::Accounting;
 use crate::run::liveness::Liveness;
 use crate::run::text::Marker;
@@ -213,7 +213,7 @@ impl Core {
         match kind {
             ActionKind::Post | ActionKind::Edit | ActionKind::React => self.submit(kind, room_index, bytes, timing, accounting, fx),
             // Reads, typing and pages are not sent without a usable connection.
-            _ if !self.can_send() || self.queries.len() >= IN_FLIGHT_MAX => accounting.tally.of_mut(kind).put_off += 1,
+            _ if !self.can_send() || self.queries.len() >= IN_FLIGHT_MAX => accounting.tally.of_mut(kind).deferred += 1,
             ActionKind::Typing => {
                 fx.send.push(ClientEvent::Typing(client::Typing { room: self.rooms[room_index].id, on: true }));
                 accounting.tally.record_done(kind, timing.actual_us - timing.intended_us, 0);
@@ -312,7 +312,7 @@ impl Core {
         self.outbox.push(self.rooms[room_index].id, cmid, command);
         self.pending.insert(cmid, PendingRequest { kind, room: room_index, message_number: number, refusals: 0, timing });
         accounting.in_flight += 1;
-        accounting.counts.asked += 1;
+        accounting.counts.submitted += 1;
         self.pump(timing.actual_us, fx);
     }
 
@@ -383,8 +383,8 @@ impl Core {
         // Queries are not resent after a disconnect; they count as deferred.
         for (_, query) in self.queries.drain() {
             match query {
-                Query::Action(kind, _) => accounting.tally.of_mut(kind).put_off += 1,
-                Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).put_off += 1,
+                Query::Action(kind, _) => accounting.tally.of_mut(kind).deferred += 1,
+                Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).deferred += 1,
                 Query::Fill { .. } => {}
             }
         }

@@ -8,7 +8,7 @@ use schema::{ErrorCode, Role, RoomKind, ServerEvent};
 use super::*;
 use crate::client::request;
 use crate::fixtures::{self, message_body, room};
-use crate::report::Offending;
+use crate::report::ViolationKind;
 
 /// User 3 in room 0, with the worker's shared accounting.
 struct Fixture {
@@ -81,8 +81,8 @@ impl Fixture {
         self.append(UserId::from_bytes([9; 16]), cmid, message_body(&marker.text(64)))
     }
 
-    fn violations(&self) -> Vec<(Offending, &str)> {
-        self.accounting.ledger.violations.kept.iter().map(|it| (it.kind, it.what.as_str())).collect()
+    fn violations(&self) -> Vec<(ViolationKind, &str)> {
+        self.accounting.ledger.violations.reported.iter().map(|it| (it.kind, it.description.as_str())).collect()
     }
     fn done(&self, kind: ActionKind) -> u64 {
         self.accounting.tally.of(kind).done
@@ -263,7 +263,7 @@ fn duplicated_reordered_and_unauthorised_events_are_named_violations() {
     assert_eq!(
         fixture.violations(),
         [
-            (Offending::Doubled, "message 1 of user 9 at seq 2 was sent to user 3 a second time on one connection"),
+            (Offending::Duplicated, "message 1 of user 9 at seq 2 was sent to user 3 a second time on one connection"),
             (Offending::Reordered, "message 2 of user 9 at seq 3 was sent to user 3 after events that follow it"),
             (Offending::Unauthorised, "message 4 of user 9 at seq 5 was delivered to user 3, who is not a member"),
         ]
@@ -283,7 +283,7 @@ fn batched_events_are_checked_as_separate_deliveries() {
     fixture.receive(frame(&[2, 3]));
     assert_eq!(
         fixture.violations(),
-        [(Offending::Doubled, "message 3 of user 9 at seq 4 was sent to user 3 a second time on one connection")]
+        [(Offending::Duplicated, "message 3 of user 9 at seq 4 was sent to user 3 a second time on one connection")]
     );
     assert_eq!(fixture.done(ActionKind::Deliver), 4);
 }
@@ -341,7 +341,7 @@ fn temporary_rejection_is_retried_and_a_permanent_one_is_counted() {
     fixture.core.pump(fixture.now_us + 20_000, &mut fx);
     fixture.receive(refusal(ErrorCode::Forbidden, &fx.send[0]));
     let stats = fixture.accounting.tally.of(ActionKind::Post);
-    assert_eq!((stats.put_off, stats.refused, stats.done, fixture.core.in_flight()), (1, 1, 0, 0));
+    assert_eq!((stats.deferred, stats.refused, stats.done, fixture.core.in_flight()), (1, 1, 0, 0));
 }
 
 #[test]

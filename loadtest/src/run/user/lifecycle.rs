@@ -12,7 +12,7 @@ use super::connection::{DisconnectReason, Shared, User};
 use super::reconnect::{AttemptOutcome, ReconnectBackoff};
 use crate::client::Error;
 use crate::measure::ActionKind;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 
 const ADDRESS_LIMIT_HINT: &str = "; raise `limits.connections_per_address_max`, and behind a proxy set `edge.trusted_proxies`";
 
@@ -73,7 +73,7 @@ impl User {
                     let mut accounting = shared.accounting.borrow_mut();
                     accounting.tally.failed_connects += 1;
                     shared.disconnects.borrow_mut().failed_attempts += 1;
-                    accounting.tally.of_mut(ActionKind::Connect).put_off += 1;
+                    accounting.tally.of_mut(ActionKind::Connect).deferred += 1;
                 }
                 AttemptOutcome::Established { requested_delay: None } => shared.accounting.borrow_mut().tally.lost_connections += 1,
                 AttemptOutcome::Established { .. } => {}

@@ -12,7 +12,7 @@ use super::cursor::Delivery;
 use super::reconnect::backoff;
 use crate::history::{Entry, ObservedEvent};
 use crate::measure::ActionKind;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 use crate::run::accounting::Accounting;
 use crate::run::ledger::{LedgerEntry, Lookup};
 use crate::run::liveness::Liveness;
@@ -192,7 +192,7 @@ impl Core {
             Delivery::AlreadyPaged => return,
             Delivery::Duplicate => {
                 let description = format!("{} at seq {seq} was sent to user {number} a second time on one connection", name());
-                accounting.ledger.violations.add(Offending::Doubled, room.id, Some(seq), description);
+                accounting.ledger.violations.add(Offending::Duplicated, room.id, Some(seq), description);
                 return;
             }
             Delivery::Reordered => {
@@ -275,8 +275,8 @@ impl Core {
         let Some((room, cmid)) = self.outbox.request_by_id(refusal.id) else { return };
         let kind = self.pending.get(&cmid).map_or(ActionKind::Post, |request| request.kind);
         if refusal.code.is_temporary() {
-            accounting.tally.of_mut(kind).put_off += 1;
-            self.record(fx, || Entry::PutOff { room, cmid, code: refusal.code });
+            accounting.tally.of_mut(kind).deferred += 1;
+            self.record(fx, || Entry::Deferred { room, cmid, code: refusal.code });
             let Some(request) = self.pending.get_mut(&cmid) else { return };
             self.outbox.defer(refusal.id, now_us, retry_delay_ms(&mut request.refusals, refusal, self.backoff_max, now_us));
         } else if self.outbox.on_refused(room, cmid) {

@@ -74,7 +74,7 @@ impl Viewers {
             if outcome.delivered > earlier.delivered || outcome.receivers > earlier.receivers {
                 progress_at = Instant::now();
             }
-            if outcome.offences.total() == 0 || progress_at.elapsed() > Duration::from_micros(job.converge_us) {
+            if outcome.violations.total() == 0 || progress_at.elapsed() > Duration::from_micros(job.converge_us) {
                 break;
             }
             sleep(POLL_INTERVAL).await;
@@ -114,7 +114,7 @@ impl Viewers {
 
 async fn fetch_page(job: &Job, targets: &Targets, room: RoomId, after: u64) -> Result<Page> {
     let key = job.settings.api_key.as_deref().context("viewers need an API key")?;
-    let mut target = targets.node(job.places.nodes[0]);
+    let mut target = targets.node(job.targets.nodes[0]);
     let mut retries = Retries::default();
     let path = format!("/v1/server/rooms/{room}/messages?after={after}&limit={}", schema::limits::PAGE_MAX);
     loop {

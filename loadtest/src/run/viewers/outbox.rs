@@ -54,7 +54,7 @@ impl Outbox {
                 continue;
             }
             let id = pending.id;
-            tally.of_viewers_mut(action(id)).put_off += u64::from(pending.header.is_some());
+            tally.of_viewers_mut(action(id)).deferred += u64::from(pending.header.is_some());
             let header = *pending.header.get_or_insert_with(|| RequestHeader { id, room, cmid: Cmid(Uuid::now_v7()), after, prev: None });
             let command = match id {
                 LIKE_ID => RoomCommand::React { target, emoji: "👍".to_owned(), on: true },

@@ -15,7 +15,7 @@ use super::viewer::{Shared, Viewer, Visit};
 use crate::counting::now_us;
 use crate::measure::{Tally, own};
 use crate::plan::Headcount;
-use crate::report::Offending;
+use crate::report::ViolationKind;
 use crate::run::clock::RunClock;
 use crate::run::job::{Job, Outcome};
 use crate::run::targets::Targets;
@@ -62,7 +62,7 @@ impl ViewerThread {
     pub fn new(job: &Job, targets: &Targets) -> Result<Self> {
         let rooms = &job.audience.rooms;
         let settings = PoolSettings {
-            nodes: job.places.nodes.iter().map(|address| targets.node(*address)).collect(),
+            nodes: job.targets.nodes.iter().map(|address| targets.node(*address)).collect(),
             transport: rooms[0].protocol.transport(),
             connecting_max: job.connecting_max as usize,
             reconnect_delay_us: job.audience.reconnect_delay.as_micros() as u64,
@@ -76,7 +76,7 @@ impl ViewerThread {
         }
         for number in (job.worker..all).step_by(job.workers as usize) {
             let room = ends.partition_point(|end| *end <= u64::from(number) * SHUFFLE % u64::from(all));
-            let address = job.places.sources.map(|first| source(first, job.scenario.people.users + number));
+            let address = job.targets.sources.map(|first| source(first, job.scenario.population.users + number));
             pool.add(Viewer::new(number, room), number as usize, address);
         }
         let headcount = job.additions.viewers_online(&job.scenario, all);
@@ -184,7 +184,7 @@ impl ViewerThread {
         if let Some(violation) = &self.pool.violation {
             // With `order_only`, the caller ignores wrong content.
             let kind = if self.order_only { Offending::Reordered } else { Offending::Wrong };
-            outcome.offences.add(kind, RoomId::default(), None, format!("a viewer's {violation}"));
+            outcome.violations.add(kind, RoomId::default(), None, format!("a viewer's {violation}"));
         }
         self.ended.iter().for_each(|visit| self.check_visit(visit, visit.end, &mut outcome));
         for viewer in &self.pool.viewers[..self.online] {
@@ -197,7 +197,7 @@ impl ViewerThread {
                     continue;
                 }
             };
-            outcome.offences.add(Offending::Lost, self.room_id(room), None, problem);
+            outcome.violations.add(Offending::Lost, self.room_id(room), None, problem);
         }
         outcome
     }
@@ -218,7 +218,7 @@ impl ViewerThread {
         } else {
             return;
         };
-        outcome.offences.add(kind, self.room_id(room), (end < head).then_some(end + 1), problem);
+        outcome.violations.add(kind, self.room_id(room), (end < head).then_some(end + 1), problem);
     }
 
     fn room_id(&self, room: usize) -> RoomId {

@@ -26,7 +26,8 @@ pub enum ClusterAdminCommand {
     },
     /// `at_once` is the maximum number of concurrent slot moves. `None` restores the default.
     Rebalance {
-        at_once: Option<u16>,
+        #[serde(rename = "at_once")]
+        concurrent_moves: Option<u16>,
     },
 }
 
@@ -34,16 +35,19 @@ pub enum ClusterAdminCommand {
 #[serde(rename_all = "snake_case")]
 pub enum ClusterResponse {
     /// The number of slot moves needed to balance the cluster, and how many run concurrently.
-    Rebalances {
+    #[serde(rename = "rebalances")]
+    Rebalancing {
         moves: usize,
-        at_once: u16,
+        #[serde(rename = "at_once")]
+        concurrent_moves: u16,
     },
     Status(Overview),
     Token {
         token: String,
     },
     /// The node has started draining.
-    Drains {
+    #[serde(rename = "drains")]
+    Draining {
         node: u64,
     },
     Activated {
@@ -58,18 +62,18 @@ pub enum ClusterResponse {
 const CONCURRENT_MOVES_MAX: u16 = 256;
 
 pub async fn execute(
-    ClusterHandle { member, alone, news }: &ClusterHandle,
+    ClusterHandle { member, standalone_reason, history }: &ClusterHandle,
     command: ClusterAdminCommand,
 ) -> Result<ClusterResponse, Refused> {
     let membership = member.membership();
     let node = |id| NodeId(id);
     match command {
         ClusterAdminCommand::Status {} => {
-            Ok(ClusterResponse::Status(Overview { news: news.events(), ..overview::of(&membership.status()) }))
+            Ok(ClusterResponse::Status(Overview { events: history.events(), ..overview::of(&membership.status()) }))
         }
         ClusterAdminCommand::Token {} => {
-            if let Some(why) = alone {
-                return Err(Refused::new(ErrorCode::BadRequest, *why));
+            if let Some(reason) = standalone_reason {
+                return Err(Refused::new(ErrorCode::BadRequest, *reason));
             }
             let token = member.create_token().await.map_err(refused)?;
             Ok(ClusterResponse::Token { token: token.to_string() })
@@ -77,30 +81,30 @@ pub async fn execute(
         ClusterAdminCommand::Drain { node: id } => {
             let state = membership.state();
             if !state.nodes.iter().any(|(other, node)| other.0 != id && node.status == cluster::Status::Active) {
-                let why = "no other node can take its slots; add a node, or activate one that is drained";
-                return Err(Refused::new(ErrorCode::BadRequest, why));
+                let reason = "no other node can take its slots; add a node, or activate one that is drained";
+                return Err(Refused::new(ErrorCode::BadRequest, reason));
             }
             membership.drain(node(id)).await.map_err(|error| refused(error.into()))?;
-            Ok(ClusterResponse::Drains { node: id })
+            Ok(ClusterResponse::Draining { node: id })
         }
         ClusterAdminCommand::Activate { node: Some(other) } if other != membership.node().0 => {
             let local_id = membership.node().0;
-            let why = "run `hubbub cluster activate` on its machine";
-            Err(Refused::new(ErrorCode::BadRequest, format!("this is node {local_id}, not node {other}; {why}")))
+            let reason = "run `hubbub cluster activate` on its machine";
+            Err(Refused::new(ErrorCode::BadRequest, format!("this is node {local_id}, not node {other}; {reason}")))
         }
         ClusterAdminCommand::Activate { .. } => {
             membership.activate().await.map_err(|error| refused(error.into()))?;
             Ok(ClusterResponse::Activated { node: membership.node().0 })
         }
-        ClusterAdminCommand::Rebalance { at_once } => {
-            let at_once = at_once.unwrap_or_else(|| default_moves_in_flight(&membership.state()) as u16);
-            if at_once > CONCURRENT_MOVES_MAX {
+        ClusterAdminCommand::Rebalance { concurrent_moves } => {
+            let concurrent_moves = concurrent_moves.unwrap_or_else(|| default_moves_in_flight(&membership.state()) as u16);
+            if concurrent_moves > CONCURRENT_MOVES_MAX {
                 return Err(Refused::new(ErrorCode::BadRequest, format!("at most {CONCURRENT_MOVES_MAX} slots move at once")));
             }
-            membership.set_moves_in_flight(at_once).await.map_err(|error| refused(error.into()))?;
+            membership.set_moves_in_flight(concurrent_moves).await.map_err(|error| refused(error.into()))?;
             let state = membership.state();
             let moves = plan(&state, usize::MAX).begin.len() + in_flight(&state).count();
-            Ok(ClusterResponse::Rebalances { moves, at_once })
+            Ok(ClusterResponse::Rebalancing { moves, at_once: concurrent_moves })
         }
         ClusterAdminCommand::Remove { node: id } => {
             membership.remove(node(id)).await.map_err(|error| refused(error.into()))?;
@@ -112,8 +116,8 @@ pub async fn execute(
 fn refused(error: cluster::member::Error) -> Refused {
     use cluster::{member, membership};
     let code = match &error {
-        member::Error::Group(membership::Error::Refused(cluster::Refusal::NoNode(_))) => ErrorCode::NotFound,
-        member::Error::Group(membership::Error::Refused(_)) | member::Error::NotListening => ErrorCode::BadRequest,
+        member::Error::Membership(membership::Error::Refused(cluster::Refusal::NoNode(_))) => ErrorCode::NotFound,
+        member::Error::Membership(membership::Error::Refused(_)) | member::Error::NotListening => ErrorCode::BadRequest,
         _ => ErrorCode::Unavailable,
     };
     Refused::new(code, error.to_string())

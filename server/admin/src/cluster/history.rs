@@ -20,7 +20,8 @@ pub struct MembershipEvent {
     /// RFC 3339, in UTC.
     pub at: String,
     pub node: u64,
-    pub what: String,
+    #[serde(rename = "what")]
+    pub description: String,
 }
 
 impl MembershipHistory {
@@ -30,7 +31,7 @@ impl MembershipHistory {
     }
     fn record(&self, node: NodeId, description: &str) {
         let mut events = self.0.lock();
-        events.push_back(MembershipEvent { at: super::format_time(SystemTime::now()), node: node.0, what: description.into() });
+        events.push_back(MembershipEvent { at: super::format_time(SystemTime::now()), node: node.0, description: description.into() });
         let excess = events.len().saturating_sub(EVENTS_MAX);
         events.drain(..excess);
     }

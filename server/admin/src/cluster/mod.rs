@@ -20,9 +20,9 @@ pub type StandaloneReason = Option<&'static str>;
 #[derive(Clone)]
 pub struct ClusterHandle {
     pub member: Arc<Member>,
-    pub alone: StandaloneReason,
+    pub standalone_reason: StandaloneReason,
     /// Recent membership changes.
-    pub news: Arc<MembershipHistory>,
+    pub history: Arc<MembershipHistory>,
 }
 
 /// Formats a time as RFC 3339 in UTC, to the second.

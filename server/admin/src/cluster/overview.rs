@@ -25,11 +25,12 @@ pub struct Overview {
     /// The number of slots that are moving between nodes.
     pub moving: usize,
     /// Maximum concurrent slot moves.
-    pub at_once: usize,
+    #[serde(rename = "at_once")]
+    pub concurrent_moves: usize,
     pub nodes: Vec<NodeEntry>,
     /// The latest membership events since the reporting node started, oldest first.
-    #[serde(default)]
-    pub news: Vec<MembershipEvent>,
+    #[serde(rename = "news", default)]
+    pub events: Vec<MembershipEvent>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,9 +67,9 @@ pub fn of(status: &ClusterStatus) -> Overview {
         version: state.version,
         slots: state.slots.len(),
         moving: state.slots.iter().filter(|slot| slot.moving.is_some()).count(),
-        at_once: cluster::plan::moves_in_flight_max(state),
+        concurrent_moves: cluster::plan::moves_in_flight_max(state),
         nodes: state.nodes.iter().map(entry).collect(),
-        news: Vec::new(),
+        events: Vec::new(),
     }
 }
 
@@ -101,11 +102,11 @@ impl fmt::Display for Overview {
         let moving = self.moving;
         let term = self.term;
         writeln!(out, "{slots} slots, {moving} moving; version {version}, term {term}, reported by node {}", self.node)?;
-        if self.at_once == 0 {
+        if self.concurrent_moves == 0 {
             writeln!(out, "moves are paused; resume them with `hubbub cluster rebalance`")?;
         }
-        for MembershipEvent { at, node, what } in &self.news {
-            writeln!(out, "{at}  node {node} {what}")?;
+        for MembershipEvent { at, node, description } in &self.events {
+            writeln!(out, "{at}  node {node} {description}")?;
         }
         match (&self.no_quorum_since, self.leader) {
             (Some(since), _) => writeln!(
@@ -135,7 +136,7 @@ mod tests {
             release: "0.1.0".into(),
         };
         let nodes = vec![entry(1, Status::Active, true, 256), entry(12, Status::Down, false, 0)];
-        let news = vec![MembershipEvent { at: "2026-01-01T00:00:00Z".into(), node: 12, what: "is down".into() }];
+        let events = vec![MembershipEvent { at: "2026-01-01T00:00:00Z".into(), node: 12, description: "is down".into() }];
         let mut overview = Overview {
             node: 1,
             leader: Some(1),
@@ -144,16 +145,16 @@ mod tests {
             version: 40,
             slots: 256,
             moving: 0,
-            at_once: 16,
+            concurrent_moves: 16,
             nodes,
-            news,
+            events,
         };
         let text = overview.to_string();
         let lines: Vec<_> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>()).collect();
         assert_eq!(lines[1], ["1", "active", "leader", "256", "100", "0.1.0", "east", "n1:7000"]);
         assert_eq!(lines[2], ["12", "down", "no", "0", "100", "0.1.0", "east", "n12:7000"]);
         assert!(text.contains("2026-01-01T00:00:00Z  node 12 is down") && !text.contains("paused"));
-        overview.at_once = 0;
+        overview.concurrent_moves = 0;
         assert!(overview.to_string().contains("moves are paused"));
         overview.leader = None;
         assert!(overview.to_string().contains("no leader"));

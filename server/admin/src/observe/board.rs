@@ -57,7 +57,8 @@ pub struct NodeRow {
     pub cores: f64,
     pub memory_bytes: u64,
     /// The number of active rooms.
-    pub rooms_awake: u64,
+    #[serde(rename = "rooms_awake")]
+    pub rooms_active: u64,
     /// Messages per second accepted by this node's rooms.
     pub messages: f64,
     /// Frames per second sent to connections.
@@ -107,7 +108,7 @@ pub fn between(before: &Sample, after: &Sample, overview: Option<&Overview>) -> 
 }
 
 fn row(before: &Sample, node: &NodeMetrics, seconds: f64) -> NodeRow {
-    let values = |node: &NodeMetrics| node.figures.iter().cloned().collect::<HashMap<String, f64>>();
+    let values = |node: &NodeMetrics| node.metrics.iter().cloned().collect::<HashMap<String, f64>>();
     let now = values(node);
     let previous = before.nodes.iter().find(|known| known.node == node.node).map(values).unwrap_or_else(|| now.clone());
     let current = |name: &str| now.get(name).copied().unwrap_or_default();
@@ -121,7 +122,7 @@ fn row(before: &Sample, node: &NodeMetrics, seconds: f64) -> NodeRow {
         connections: current(CONNECTIONS) as u64,
         cores: increase(CPU) / seconds,
         memory_bytes: current(MEMORY) as u64,
-        rooms_awake: current(ACTIVE_ROOMS) as u64,
+        rooms_active: current(ACTIVE_ROOMS) as u64,
         messages: increase(MESSAGES) / seconds,
         frames: increase(FRAMES) / seconds,
         delivery_ms: (deliveries > 0.0).then(|| increase(DELIVERY_SUM) / deliveries * 1000.0),
@@ -152,7 +153,7 @@ impl NodeRow {
             self.connections.to_string(),
             format!("{:.2}", self.cores),
             bytes(self.memory_bytes),
-            self.rooms_awake.to_string(),
+            self.rooms_active.to_string(),
             rate(self.messages),
             rate(self.frames),
             self.delivery_ms.map_or_else(|| "–".into(), |ms| format!("{ms:.1} ms")),
@@ -202,7 +203,7 @@ mod tests {
     fn sample(at_ms: u64, nodes: &[(u64, &[(&str, f64)])]) -> Sample {
         let node_metrics = |(node, node_metrics): &(u64, &[(&str, f64)])| NodeMetrics {
             node: *node,
-            figures: node_metrics.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
+            metrics: node_metrics.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
             rooms: vec![(RoomId::default(), 10 * *node as u32)],
         };
         Sample { at_ms, nodes: nodes.iter().map(node_metrics).collect() }

@@ -62,7 +62,7 @@ async fn trace(State(cell): State<ObserverCell>, Path(message): Path<String>) ->
     };
     let message = match parse_trace_query(&message) {
         Ok(message) => message,
-        Err(why) => return (StatusCode::BAD_REQUEST, format!("{why}\n")).into_response(),
+        Err(reason) => return (StatusCode::BAD_REQUEST, format!("{reason}\n")).into_response(),
     };
     match observer.node().trace(message).await {
         Some(found) => journey::as_text(&found).into_response(),

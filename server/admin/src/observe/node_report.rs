@@ -69,7 +69,7 @@ impl Reporter {
         let page = self.page();
         let ready = self.health.ready();
         let limitations = self.health.limitations();
-        let problems = ready.wrong.into_iter().chain(ready.notes).filter(|note| !limitations.contains(note)).collect();
+        let problems = ready.failing.into_iter().chain(ready.notes).filter(|note| !limitations.contains(note)).collect();
         let LoadSample { connections, memory_bytes, .. } = totals(&page, 0);
         let disk_free_bytes = sums(&page, &["hubbub_store_disk_free_bytes".to_owned()]).pop().map(|(_, bytes)| bytes as u64);
         let readings = self.readings.lock();

@@ -25,7 +25,8 @@ pub struct Interval {
     pub messages: f64,
     pub deliveries: f64,
     /// Connections that completed their initial sync.
-    pub sign_ons: f64,
+    #[serde(rename = "sign_ons")]
+    pub initial_syncs: f64,
     /// The mean over the interval.
     pub connections: f64,
     /// Memory above the baseline, which is the usage before the first connection.
@@ -47,9 +48,11 @@ pub struct Measurements {
     /// The number of nodes that shared the work. Each did the amount that the intervals record.
     pub nodes: u32,
     /// A node's baseline memory, before the first connection.
-    pub alone_bytes: f64,
+    #[serde(rename = "alone_bytes")]
+    pub baseline_bytes: f64,
     /// The intervals, in chronological order.
-    pub stretches: Vec<Interval>,
+    #[serde(rename = "stretches")]
+    pub intervals: Vec<Interval>,
     pub stored: Option<StoreUsage>,
 }
 
@@ -69,7 +72,8 @@ pub struct Load {
     /// Messages per second.
     pub messages: f64,
     /// Recipient connections per message.
-    pub reach: f64,
+    #[serde(rename = "reach")]
+    pub fan_out: f64,
 }
 
 /// A node's maximum utilisation, and the number of spare nodes.
@@ -97,10 +101,13 @@ pub struct Resources {
 pub struct Coverage {
     pub seconds: f64,
     pub messages: f64,
-    pub deliveries_most: f64,
-    pub connections_most: f64,
+    #[serde(rename = "deliveries_most")]
+    pub deliveries_max: f64,
+    #[serde(rename = "connections_most")]
+    pub connections_max: f64,
     /// The mean number of recipient connections per message.
-    pub reach: f64,
+    #[serde(rename = "reach")]
+    pub fan_out: f64,
 }
 
 const NODES_MAX: u32 = 10_000;
@@ -139,36 +146,36 @@ impl Measurements {
     /// Adds measurements that were taken on similar machines.
     pub fn merge(mut self, other: Self) -> Self {
         self.nodes = self.nodes.max(other.nodes);
-        self.alone_bytes = self.alone_bytes.max(other.alone_bytes);
-        self.stretches.extend(other.stretches);
+        self.baseline_bytes = self.baseline_bytes.max(other.baseline_bytes);
+        self.intervals.extend(other.intervals);
         self
     }
 
     pub fn coverage(&self) -> Coverage {
-        let sum = |of: fn(&Interval) -> f64| self.stretches.iter().map(of).fold(0.0, |sum, it| sum + it);
-        let max = |of: fn(&Interval) -> f64| self.stretches.iter().map(of).fold(0.0, f64::max);
+        let sum = |of: fn(&Interval) -> f64| self.intervals.iter().map(of).fold(0.0, |sum, it| sum + it);
+        let max = |of: fn(&Interval) -> f64| self.intervals.iter().map(of).fold(0.0, f64::max);
         let messages = sum(|it| it.messages);
         Coverage {
             seconds: sum(|it| it.seconds),
             messages,
-            deliveries_most: max(|it| it.deliveries / it.seconds),
-            connections_most: max(|it| it.connections),
-            reach: sum(|it| it.deliveries) / messages.max(1.0),
+            deliveries_max: max(|it| it.deliveries / it.seconds),
+            connections_max: max(|it| it.connections),
+            fan_out: sum(|it| it.deliveries) / messages.max(1.0),
         }
     }
 
     /// Returns `None` if there is too little data.
     pub fn cost_model(&self) -> Option<CostModel> {
-        let cpu_s = self.stretches.iter().map(|it| it.cpu_s).sum::<f64>();
+        let cpu_s = self.intervals.iter().map(|it| it.cpu_s).sum::<f64>();
         if self.coverage().messages < MESSAGES_MIN || cpu_s < CPU_S_MIN {
             return None;
         }
-        let cpu: Vec<_> = self.stretches.iter().map(|it| Point { work: it.work(), cost: it.cpu_s / it.seconds }).collect();
-        let memory: Vec<_> = self.stretches.iter().map(|it| Point { work: [1.0, it.connections], cost: it.grown_bytes }).collect();
+        let cpu: Vec<_> = self.intervals.iter().map(|it| Point { work: it.work(), cost: it.cpu_s / it.seconds }).collect();
+        let memory: Vec<_> = self.intervals.iter().map(|it| Point { work: [1.0, it.connections], cost: it.grown_bytes }).collect();
         Some(CostModel {
             cpu: Costs::fit(&cpu, &CPU_MODELS),
             memory: Costs::fit(&memory, &MEMORY_MODELS),
-            baseline_bytes: self.alone_bytes,
+            baseline_bytes: self.baseline_bytes,
         })
     }
 
@@ -180,7 +187,7 @@ impl Measurements {
         let mut messages = stored.messages as f64;
         let likely = stored.bytes as f64 / now;
         let mut range = Range { low: likely, likely, high: likely };
-        for interval in self.stretches.iter().rev().take_while(|it| it.store_bytes > 0.0) {
+        for interval in self.intervals.iter().rev().take_while(|it| it.store_bytes > 0.0) {
             if messages < now / 2.0 {
                 break;
             }
@@ -195,7 +202,7 @@ impl Measurements {
 
 impl Interval {
     fn work(&self) -> Work {
-        let [messages, deliveries, connects] = [self.messages, self.deliveries, self.sign_ons].map(|count| count / self.seconds);
+        let [messages, deliveries, connects] = [self.messages, self.deliveries, self.initial_syncs].map(|count| count / self.seconds);
         [1.0, messages, messages.sqrt(), deliveries, deliveries.sqrt(), connects]
     }
 }
@@ -205,7 +212,7 @@ impl Load {
         Self { connections: self.connections / nodes, messages: self.messages / nodes, ..self }
     }
     pub fn deliveries(self) -> f64 {
-        self.messages * self.reach
+        self.messages * self.fan_out
     }
 }
 

@@ -27,9 +27,9 @@ const DORMANT_ROOMS: f64 = 20.0;
 const SECONDS_BETWEEN_CONNECTS: f64 = 3_600.0;
 
 /// Returns remarks on the database's load at peak.
-pub fn database_remarks(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> [String; 2] {
-    let posts = estimate.asked.messages_per_second;
-    let connections = estimate.asked.users * estimate.asked.online_percent / 100.0;
+pub fn database_notes(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> [String; 2] {
+    let posts = estimate.request.messages_per_second;
+    let connections = estimate.request.users * estimate.request.online_percent / 100.0;
     let posts_per_slot = posts / f64::from(slots);
     let posts_per_gap = posts_per_slot * f64::from(append_gap_ms) / 1_000.0;
     let transactions = number(posts * appends_per_post(posts_per_gap));

@@ -32,22 +32,26 @@ pub struct PlanRequest {
     /// Mean text size. `None` uses the mean of the stored messages.
     pub text_bytes: Option<f64>,
     /// The retention period.
-    pub kept_days: f64,
+    #[serde(rename = "kept_days")]
+    pub retention_days: f64,
     pub replicas: f64,
     pub bounds: NodeLimits,
 }
 
 #[derive(Clone, Debug, Serialize)]
 pub struct Estimate {
-    pub asked: PlanRequest,
+    #[serde(rename = "asked")]
+    pub request: PlanRequest,
     /// Recipient connections per message.
-    pub reach: f64,
-    #[serde(flatten)]
-    pub needs: Resources,
+    #[serde(rename = "reach")]
+    pub fan_out: f64,
+    #[serde(rename = "needs", flatten)]
+    pub required: Resources,
     /// The total over all replicas. `None` if storage was not measured.
     pub store_bytes: Option<Range>,
     pub measured: Coverage,
-    pub remarks: Vec<String>,
+    #[serde(rename = "remarks")]
+    pub notes: Vec<String>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -65,118 +69,122 @@ pub fn plan(request: PlanRequest, measured: &Measurements) -> Result<Estimate, P
     let coverage = measured.coverage();
     let model = measured.cost_model().ok_or(PlanError::Measured { messages: coverage.messages, seconds: coverage.seconds })?;
     let connections = request.users * request.online_percent / 100.0;
-    let reach = request.room.map_or(coverage.reach, |members| members * request.online_percent / 100.0);
-    let load = Load { connections, messages: request.messages_per_second, reach };
-    let needs = model.required_resources(load, request.bounds).ok_or(PlanError::Nodes)?;
-    let retained = request.messages_per_day * request.kept_days * request.replicas;
+    let fan_out = request.room.map_or(coverage.fan_out, |members| members * request.online_percent / 100.0);
+    let load = Load { connections, messages: request.messages_per_second, fan_out };
+    let required = model.required_resources(load, request.bounds).ok_or(PlanError::Nodes)?;
+    let retained = request.messages_per_day * request.retention_days * request.replicas;
     let is_enough = measured.stored.is_some_and(|stored| stored.messages >= STORED_MESSAGES_MIN);
     let store_bytes = measured.message_bytes(request.text_bytes).filter(|_| is_enough).map(|each| each.map(|bytes| bytes * retained));
-    let mut remarks = remarks(load, &needs, measured, &coverage);
-    remarks.extend(size_remarks(load, &needs, request.bounds, measured));
-    Ok(Estimate { asked: request, reach, needs, store_bytes, measured: coverage, remarks })
+    let mut remarks = notes(load, &required, measured, &coverage);
+    remarks.extend(size_notes(load, &required, request.bounds, measured));
+    Ok(Estimate { request, fan_out, required, store_bytes, measured: coverage, notes: remarks })
 }
 
 /// Lists what was not measured, with the command that measures it.
-fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Coverage) -> Vec<String> {
-    let mut remarks = Vec::new();
+fn notes(load: Load, needs: &Resources, measured: &Measurements, coverage: &Coverage) -> Vec<String> {
+    let mut notes = Vec::new();
     let per_node = load.per_node(needs.nodes.likely);
-    if per_node.deliveries() > coverage.deliveries_most * EXTRAPOLATION_FACTOR {
-        let most = number(coverage.deliveries_most);
+    if per_node.deliveries() > coverage.deliveries_max * EXTRAPOLATION_FACTOR {
+        let most = number(coverage.deliveries_max);
         let planned = number(per_node.deliveries());
-        remarks.push(format!("extrapolated from {most} to {planned} deliveries per second per node; measure with `{MEASURE_COMMAND}`"));
+        notes.push(format!("extrapolated from {most} to {planned} deliveries per second per node; measure with `{MEASURE_COMMAND}`"));
     }
-    if per_node.connections > coverage.connections_most * EXTRAPOLATION_FACTOR {
-        let most = number(coverage.connections_most);
+    if per_node.connections > coverage.connections_max * EXTRAPOLATION_FACTOR {
+        let most = number(coverage.connections_max);
         let planned = number(per_node.connections);
-        remarks.push(format!("extrapolated from {most} to {planned} connections per node; measure with `{MEASURE_COMMAND} --users N`"));
+        notes.push(format!("extrapolated from {most} to {planned} connections per node; measure with `{MEASURE_COMMAND} --users N`"));
     }
-    if (load.reach / coverage.reach).max(coverage.reach / load.reach) > EXTRAPOLATION_FACTOR {
-        let reach = number(coverage.reach);
-        let planned = number(load.reach);
+    if (load.fan_out / coverage.fan_out).max(coverage.fan_out / load.fan_out) > EXTRAPOLATION_FACTOR {
+        let reach = number(coverage.fan_out);
+        let planned = number(load.fan_out);
         let command = "hubbub-bench run SCENARIO --start --json run.json";
-        remarks.push(format!("extrapolated from {reach} to {planned} recipients per message; measure rooms like yours with `{command}`"));
+        notes.push(format!("extrapolated from {reach} to {planned} recipients per message; measure rooms like yours with `{command}`"));
     }
     if measured.nodes == 1 && needs.nodes.likely > 1.0 {
         let command = "hubbub-bench run capacity --start --cluster --nodes 3 --duration 60s --json run.json";
-        remarks.push(format!("traffic between nodes is not included because only one node was measured; measure with `{command}`"));
+        notes.push(format!("traffic between nodes is not included because only one node was measured; measure with `{command}`"));
     }
     match measured.stored {
         Some(stored) if stored.messages >= STORED_MESSAGES_MIN => {}
-        Some(stored) => remarks.push(format!(
+        Some(stored) => notes.push(format!(
             "the store has {} messages; a storage estimate needs at least {}",
             number(stored.messages as f64),
             number(STORED_MESSAGES_MIN as f64)
         )),
-        None => remarks.push("storage per message was not measured; this requires a running node with the embedded store".into()),
+        None => notes.push("storage per message was not measured; this requires a running node with the embedded store".into()),
     }
-    remarks
+    notes
 }
 
 /// Lists what a deployment of this size must allow for.
-fn size_remarks(load: Load, needs: &Resources, limits: NodeLimits, measured: &Measurements) -> Vec<String> {
-    let mut remarks = Vec::new();
+fn size_notes(load: Load, needs: &Resources, limits: NodeLimits, measured: &Measurements) -> Vec<String> {
+    let mut notes = Vec::new();
     if limits.machine.processors > measured.machine.processors {
         let cores = number(measured.machine.processors);
         let planned = number(limits.machine.processors);
         let command = "hubbub-bench capacity --start --cores 1,2,4";
         let assumption = format!("assumes that capacity grows in proportion from {cores} to {planned} cores");
-        remarks.push(format!("{assumption}; measure on a larger machine with `{command}`"));
+        notes.push(format!("{assumption}; measure on a larger machine with `{command}`"));
     }
     if needs.nodes.likely > LISTED_NODES_MAX {
-        remarks.push(format!("`edge.nodes` holds at most {LISTED_NODES_MAX} addresses, so this many nodes need a load balancer"));
+        notes.push(format!("`edge.nodes` holds at most {LISTED_NODES_MAX} addresses, so this many nodes need a load balancer"));
     }
     let remaining_nodes = needs.nodes.likely - f64::from(limits.spare);
     let addresses = (load.connections / remaining_nodes / PROXY_CONNECTIONS_MAX).ceil();
     if addresses > 1.0 {
         let ports = number(PROXY_CONNECTIONS_MAX);
         let addresses = number(addresses);
-        remarks.push(format!(
+        notes.push(format!(
             "one proxy address has about {ports} source ports for each node, so proxies need at least {addresses} addresses"
         ));
     }
-    remarks
+    notes
 }
 
 impl fmt::Display for Estimate {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let request = &self.asked;
-        let NodeLimits { machine, processors_used, spare, .. } = self.asked.bounds;
+        let request = &self.request;
+        let NodeLimits { machine, processors_used, spare, .. } = self.request.bounds;
         writeln!(
             out,
             "{} users, {} % connected, {} messages per second at peak, each to {} connections,\non nodes with {} cores and {} GiB\n",
             number(request.users),
             number(request.online_percent),
             number(request.messages_per_second),
-            number(self.reach),
+            number(self.fan_out),
             number(machine.processors),
             number(machine.memory_bytes / GIB)
         )?;
         writeln!(out, "{:24}{:>10}{:>10}{:>10}", "", "low", "likely", "high")?;
-        row(out, "nodes", self.needs.nodes, &format!("including {spare} spare"))?;
-        row(out, "CPU cores in use", self.needs.processors, &format!("at most {} % per node", number(processors_used * 100.0)))?;
-        row(out, "memory per node, GiB", self.needs.memory_bytes.map(|bytes| bytes / GIB), "")?;
-        let retention =
-            format!("{} days, {} messages per day, replicas: {}", request.kept_days, number(request.messages_per_day), request.replicas);
+        row(out, "nodes", self.required.nodes, &format!("including {spare} spare"))?;
+        row(out, "CPU cores in use", self.required.processors, &format!("at most {} % per node", number(processors_used * 100.0)))?;
+        row(out, "memory per node, GiB", self.required.memory_bytes.map(|bytes| bytes / GIB), "")?;
+        let retention = format!(
+            "{} days, {} messages per day, replicas: {}",
+            request.retention_days,
+            number(request.messages_per_day),
+            request.replicas
+        );
         match self.store_bytes {
             Some(bytes) => row(out, "storage, GiB", bytes.map(|bytes| bytes / GIB), &retention)?,
             None => writeln!(out, "{:24}{:>30}   {retention}", "storage, GiB", "not measured")?,
         }
-        let Coverage { seconds, messages, deliveries_most, connections_most, .. } = self.measured;
+        let Coverage { seconds, messages, deliveries_max, connections_max, .. } = self.measured;
         writeln!(
             out,
             "\nmeasured: {} messages in {} s; up to {} deliveries per second and {} connections per node",
             number(messages),
             number(seconds),
-            number(deliveries_most),
-            number(connections_most)
+            number(deliveries_max),
+            number(connections_max)
         )?;
-        self.remarks.iter().try_for_each(|remark| writeln!(out, "- {remark}"))
+        self.notes.iter().try_for_each(|note| writeln!(out, "- {note}"))
     }
 }
 
-fn row(out: &mut fmt::Formatter<'_>, name: &str, range: Range, remark: &str) -> fmt::Result {
+fn row(out: &mut fmt::Formatter<'_>, name: &str, range: Range, note: &str) -> fmt::Result {
     let [low, likely, high] = [range.low, range.likely, range.high].map(number);
-    writeln!(out, "{}", format!("{name:24}{low:>10}{likely:>10}{high:>10}   {remark}").trim_end())
+    writeln!(out, "{}", format!("{name:24}{low:>10}{likely:>10}{high:>10}   {note}").trim_end())
 }
 
 /// Formats a number for display: 1,234,567, 12.3, 0.045.
@@ -203,9 +211,11 @@ pub struct Validation {
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Comparison {
     /// The prediction.
-    pub said: Range,
+    #[serde(rename = "said")]
+    pub predicted: Range,
     /// The measured value.
-    pub was: f64,
+    #[serde(rename = "was")]
+    pub measured: f64,
 }
 
 pub fn check(run: &Measurements, measured: &Measurements) -> Result<Validation, PlanError> {
@@ -215,19 +225,22 @@ pub fn check(run: &Measurements, measured: &Measurements) -> Result<Validation, 
     if coverage.messages == 0.0 {
         return Err(not_enough_data(coverage));
     }
-    let mean = |of: fn(&super::core::Interval) -> f64| run.stretches.iter().map(of).sum::<f64>() / coverage.seconds;
-    let load =
-        Load { connections: mean(|it| it.connections * it.seconds), messages: coverage.messages / coverage.seconds, reach: coverage.reach };
+    let mean = |of: fn(&super::core::Interval) -> f64| run.intervals.iter().map(of).sum::<f64>() / coverage.seconds;
+    let load = Load {
+        connections: mean(|it| it.connections * it.seconds),
+        messages: coverage.messages / coverage.seconds,
+        fan_out: coverage.fan_out,
+    };
     let grown = mean(|it| it.grown_bytes * it.seconds);
     Ok(Validation {
-        processors: Comparison { said: model.processors(load), was: mean(|it| it.cpu_s) },
-        memory_bytes: Comparison { said: model.memory_bytes(load), was: run.alone_bytes + grown },
+        processors: Comparison { predicted: model.processors(load), measured: mean(|it| it.cpu_s) },
+        memory_bytes: Comparison { predicted: model.memory_bytes(load), measured: run.baseline_bytes + grown },
     })
 }
 
 impl Comparison {
     pub fn relative_error(self) -> f64 {
-        self.said.likely / self.was - 1.0
+        self.predicted.likely / self.measured - 1.0
     }
 }
 
@@ -242,8 +255,8 @@ impl fmt::Display for Validation {
         writeln!(out, "{:24}{:>10}{:>10}{:>10}", "per node", "low", "likely", "high")?;
         let rows = [("CPU cores in use", self.processors, 1.0), ("memory, GiB", self.memory_bytes, GIB)];
         rows.into_iter().try_for_each(|(name, it, unit)| {
-            let remark = format!("{} measured, {:+.0} % off", number(it.was / unit), it.relative_error() * 100.0);
-            row(out, name, it.said.map(|predicted| predicted / unit), &remark)
+            let note = format!("{} measured, {:+.0} % off", number(it.measured / unit), it.relative_error() * 100.0);
+            row(out, name, it.predicted.map(|predicted| predicted / unit), &note)
         })
     }
 }

@@ -30,7 +30,7 @@ fn measured(reach: f64, connections: f64) -> Measurements {
         }
     };
     let machine = Machine { processors: 2.0, memory_bytes: 4.0 * GIB };
-    Measurements { machine, nodes: 1, alone_bytes: memory_bytes(0.0), stretches: (0..27).map(interval).collect(), stored: None }
+    Measurements { machine, nodes: 1, baseline_bytes: memory_bytes(0.0), intervals: (0..27).map(interval).collect(), stored: None }
 }
 
 fn request(messages_per_second: f64) -> PlanRequest {
@@ -43,7 +43,7 @@ fn request(messages_per_second: f64) -> PlanRequest {
         messages_per_day: 1e6,
         room: None,
         text_bytes: None,
-        kept_days: 365.0,
+        retention_days: 365.0,
         replicas: 1.0,
         bounds: limits,
     }
@@ -54,7 +54,7 @@ fn load_like_the_measured_one_is_predicted_within_fifteen_percent() {
     let measured = measured(49.0, CONNECTIONS);
     for messages in [150.0, 700.0, 2_000.0] {
         let run = Measurements {
-            stretches: vec![Interval {
+            intervals: vec![Interval {
                 seconds: 60.0,
                 cpu_s: processors(messages, 49.0) * 60.0,
                 messages: messages * 60.0,
@@ -75,8 +75,10 @@ fn node_count_covers_the_load_plus_one_spare() {
     let estimate = plan(request(2_000.0), &measured(49.0, CONNECTIONS)).unwrap();
     // The highest message rate that one node handles with a tenth of two cores.
     let capacity = (1..).map(f64::from).take_while(|messages| processors(*messages, 49.0) <= 0.2).last().unwrap();
-    assert_eq!(estimate.needs.nodes.likely, (2_000.0 / capacity).ceil() + 1.0, "{estimate}");
-    assert!(estimate.needs.nodes.low <= estimate.needs.nodes.likely && estimate.needs.nodes.likely <= estimate.needs.nodes.high);
+    assert_eq!(estimate.required.nodes.likely, (2_000.0 / capacity).ceil() + 1.0, "{estimate}");
+    assert!(
+        estimate.required.nodes.low <= estimate.required.nodes.likely && estimate.required.nodes.likely <= estimate.required.nodes.high
+    );
 }
 
 #[test]
@@ -84,8 +86,8 @@ fn unmeasured_room_size_widens_the_range_and_adds_a_remark() {
     let measured = measured(49.0, CONNECTIONS);
     let (similar, other) =
         (plan(request(700.0), &measured).unwrap(), plan(PlanRequest { room: Some(1_000.0), ..request(700.0) }, &measured).unwrap());
-    assert!(similar.needs.processors.relative_margin() < 0.2, "{similar}");
-    assert!(other.needs.processors.relative_margin() > 0.5, "{other}");
+    assert!(similar.required.processors.relative_margin() < 0.2, "{similar}");
+    assert!(other.required.processors.relative_margin() > 0.5, "{other}");
     assert!(
         !similar.to_string().contains("measure rooms") && other.to_string().contains("measure rooms like yours with `hubbub-bench run")
     );
@@ -94,9 +96,9 @@ fn unmeasured_room_size_widens_the_range_and_adds_a_remark() {
 #[test]
 fn runs_with_different_connection_counts_determine_memory_per_connection() {
     let (one, mut both) = (measured(49.0, CONNECTIONS), measured(49.0, CONNECTIONS));
-    both.stretches.extend(measured(49.0, 4.0 * CONNECTIONS).stretches);
+    both.intervals.extend(measured(49.0, 4.0 * CONNECTIONS).intervals);
     let memory = |measured: &Measurements| {
-        let load = Load { connections: 10_000.0, messages: 1.0, reach: 49.0 };
+        let load = Load { connections: 10_000.0, messages: 1.0, fan_out: 49.0 };
         measured.cost_model().unwrap().memory_bytes(load)
     };
     let (uncertain, certain) = (memory(&one), memory(&both));
@@ -107,10 +109,10 @@ fn runs_with_different_connection_counts_determine_memory_per_connection() {
 #[test]
 fn idle_connections_cost_cpu_and_kernel_memory() {
     let mut measured = measured(49.0, CONNECTIONS);
-    measured.stretches.iter_mut().for_each(|interval| interval.grown_bytes = 1.0);
+    measured.intervals.iter_mut().for_each(|interval| interval.grown_bytes = 1.0);
     let mut request = PlanRequest { online_percent: 100.0, ..request(1.0) };
     request.bounds.processors_used = 1.0;
-    let needs = |users| plan(PlanRequest { users, ..request }, &measured).unwrap().needs;
+    let needs = |users| plan(PlanRequest { users, ..request }, &measured).unwrap().required;
     let (few, many) = (needs(1_000.0), needs(10_000_000.0));
     assert_eq!(few.nodes.likely, 2.0);
     assert!(many.nodes.likely > 10.0 && many.processors.likely > 2.0, "{many:?}");
@@ -118,12 +120,12 @@ fn idle_connections_cost_cpu_and_kernel_memory() {
 
 #[test]
 fn large_plans_name_the_limits_of_addresses_ports_and_cores() {
-    let remarks = |users, processors| {
+    let notes = |users, processors| {
         let mut request = PlanRequest { users, online_percent: 100.0, ..request(700.0) };
         request.bounds.machine.processors = processors;
-        plan(request, &measured(49.0, CONNECTIONS)).unwrap().remarks.join("\n")
+        plan(request, &measured(49.0, CONNECTIONS)).unwrap().notes.join("\n")
     };
-    let (small, large) = (remarks(10_000.0, 2.0), remarks(100_000_000.0, 8.0));
+    let (small, large) = (notes(10_000.0, 2.0), notes(100_000_000.0, 8.0));
     for text in ["`edge.nodes` holds at most 64", "28,000 source ports", "from 2 to 8 cores"] {
         assert!(large.contains(text) && !small.contains(text), "{text}:\n{small}\n{large}");
     }
@@ -143,7 +145,7 @@ fn storage_scales_with_message_count_and_text_size() {
 #[test]
 fn too_little_data_suggests_the_measurement_command() {
     let mut measured = measured(49.0, CONNECTIONS);
-    measured.stretches.truncate(1);
+    measured.intervals.truncate(1);
     let refused = plan(request(700.0), &measured).unwrap_err().to_string();
     assert!(refused.starts_with("not enough data for an estimate: 500 messages in 5 s.") && refused.contains(MEASURE_COMMAND), "{refused}");
 }

@@ -21,7 +21,7 @@ mod sampler;
 mod stored;
 
 pub use self::core::{Machine, Measurements, NodeLimits, StoreUsage};
-pub use database::database_remarks;
+pub use database::database_notes;
 pub use estimate::{MEASURE_COMMAND, PlanRequest, check, plan};
 pub use run::read;
 pub use sampler::UsageSampler;

@@ -75,8 +75,8 @@ pub fn read(text: &[u8], all_phases: bool) -> Result<Measurements, String> {
     Ok(Measurements {
         machine: Machine { processors: report.machine.processors.into(), memory_bytes: report.machine.memory_bytes as f64 },
         nodes: nodes as u32,
-        alone_bytes: baseline_bytes,
-        stretches: samples.chunks(INTERVAL_S).map(|samples| interval(samples, nodes as f64, baseline_bytes)).collect(),
+        baseline_bytes,
+        intervals: samples.chunks(INTERVAL_S).map(|samples| interval(samples, nodes as f64, baseline_bytes)).collect(),
         stored: None,
     })
 }
@@ -94,7 +94,7 @@ fn interval(samples: &[&Sample], nodes: f64, baseline_bytes: f64) -> Interval {
         cpu_s: sum(&|sample| sample.nodes.iter().map(|node| node.cpu_percent / 100.0).sum()),
         messages: count(["post", ""]),
         deliveries: count(["deliver", "replay"]),
-        sign_ons: count(["connect", "resume"]),
+        initial_syncs: count(["connect", "resume"]),
         connections: sum(&|sample| sample.connections as f64) / seconds,
         grown_bytes: (memory_bytes - baseline_bytes).max(0.0),
         store_bytes: 0.0,
@@ -109,7 +109,7 @@ mod tests {
 
     /// Builds a report with the harness's own types: two seconds of warm-up, then six measured seconds.
     fn report(nodes: usize) -> Vec<u8> {
-        let action = |count| report::Beat { count, ..report::Beat::default() };
+        let action = |count| report::SecondLatency { count, ..report::SecondLatency::default() };
         let sample = |at: u32| report::Moment {
             at_s: at.into(),
             actions: [("post", 20), ("deliver", 180), ("replay", 20), ("connect", 2)]
@@ -136,20 +136,20 @@ mod tests {
     #[test]
     fn harness_report_converts_to_per_node_intervals() {
         let measured = read(&report(2), true).unwrap();
-        let seconds: Vec<_> = measured.stretches.iter().map(|it| it.seconds).collect();
+        let seconds: Vec<_> = measured.intervals.iter().map(|it| it.seconds).collect();
         assert_eq!((measured.nodes, measured.machine.processors, seconds), (2, 4.0, vec![5.0, 3.0]));
         let first = Interval {
             seconds: 5.0,
             cpu_s: 2.5,
             messages: 50.0,
             deliveries: 500.0,
-            sign_ons: 5.0,
+            initial_syncs: 5.0,
             connections: 50.0,
             grown_bytes: 2_000.0,
             store_bytes: 0.0,
         };
-        assert_eq!(measured.stretches[0], first);
-        assert_eq!(read(&report(2), false).unwrap().stretches.iter().map(|it| it.seconds).sum::<f64>(), 6.0);
+        assert_eq!(measured.intervals[0], first);
+        assert_eq!(read(&report(2), false).unwrap().intervals.iter().map(|it| it.seconds).sum::<f64>(), 6.0);
     }
 
     #[test]

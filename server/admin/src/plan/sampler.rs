@@ -64,7 +64,7 @@ impl UsageSampler {
         let history = self.0.history.lock();
         let baseline_bytes = history.baseline_bytes();
         let intervals = history.intervals().to_vec();
-        Measurements { machine: self.0.machine, nodes: 1, alone_bytes: baseline_bytes, stretches: intervals, stored: None }
+        Measurements { machine: self.0.machine, nodes: 1, baseline_bytes, intervals, stored: None }
     }
 
     /// Returns the embedded store's size, or `None` without one.

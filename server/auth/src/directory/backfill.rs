@@ -50,7 +50,7 @@ impl Auth {
         let terms = self.terms().await?;
         let mut indexed = 0;
         while !self.is_index_complete().await? {
-            let (mut state, version) = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?.ok_or(Error::Again)?;
+            let (mut state, version) = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?.ok_or(Error::Retry)?;
             indexed += self.backfill_step(terms, &mut state).await?;
             if let Put::Conflict { .. } = self.put(&state, Expect::Version(version)).await? {
                 break;

@@ -27,7 +27,7 @@ impl Auth {
     pub async fn list_users(&self, cursor: Option<&str>, limit: usize) -> Result<UserPage, Error> {
         let parse = |cursor: &str| String::from_utf8(URL_SAFE_NO_PAD.decode(cursor).ok()?).ok().filter(|name| check_username(name).is_ok());
         let after = cursor.map_or(Some(String::new()), parse);
-        let after = after.ok_or_else(|| Error::Rule("`cursor` must be the value that the previous page returned".into()))?;
+        let after = after.ok_or_else(|| Error::Invalid("`cursor` must be the value that the previous page returned".into()))?;
         let page = self.search_page("", &after, limit).await?;
         Ok(UserPage { next: page.next.map(|name| URL_SAFE_NO_PAD.encode(name)), ..page })
     }

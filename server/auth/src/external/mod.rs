@@ -61,11 +61,11 @@ impl Auth {
             let _creating = self.0.creations.lock(digest(&identity.issuer, &identity.subject)[0]).await;
             for attempt in 0..CONFLICT_RETRIES {
                 match self.create_external(&identity, initial).await {
-                    Err(Error::Again) => back_off(attempt).await,
+                    Err(Error::Retry) => back_off(attempt).await,
                     outcome => return outcome,
                 }
             }
-            return Err(Error::Again);
+            return Err(Error::Retry);
         };
         if is_sign_in {
             self.check_can_sign_in(user.id, &identity).await?;
@@ -125,7 +125,7 @@ impl Auth {
             self.index_new_user(&user).await?;
             if let Put::Conflict { .. } = self.put(&user, Expect::Absent).await? {
                 self.reindex_user(id).await?;
-                return Err(Error::Again);
+                return Err(Error::Retry);
             }
             metrics().accounts_created.increment(1);
             return Ok((self.secure_name(user).await?, true));
@@ -150,7 +150,7 @@ impl Auth {
         }
         let name = Some(names::unique(user.id));
         self.update_profile(user.id, schema::rest::UpdateProfile { name, ..Default::default() }).await?;
-        self.user(user.id).await?.ok_or(Error::Again)
+        self.user(user.id).await?.ok_or(Error::Retry)
     }
 
     /// Returns the identity's owner, which is `user` unless it had one already.
@@ -165,7 +165,7 @@ impl Auth {
             let mut row = stored.unwrap_or_else(|| no_identities(user));
             change(&mut row);
             if row.record.identities.len() > IDENTITIES_MAX {
-                return Err(Error::Rule(format!("an account can have at most {IDENTITIES_MAX} linked identities")));
+                return Err(Error::Invalid(format!("an account can have at most {IDENTITIES_MAX} linked identities")));
             }
             Ok(row)
         };
@@ -219,10 +219,10 @@ fn list(row: &mut StoredIdentities, identity: &LinkedIdentity) {
 
 fn check_identity(identity: &LinkedIdentity) -> Result<(), Error> {
     if !(1..=SUBJECT_BYTES_MAX).contains(&identity.subject.len()) {
-        return Err(Error::Rule(format!("the subject must have 1 to {SUBJECT_BYTES_MAX} bytes")));
+        return Err(Error::Invalid(format!("the subject must have 1 to {SUBJECT_BYTES_MAX} bytes")));
     }
     if identity.issuer.len() > ISSUER_BYTES_MAX {
-        return Err(Error::Rule(format!("the issuer must have at most {ISSUER_BYTES_MAX} bytes")));
+        return Err(Error::Invalid(format!("the issuer must have at most {ISSUER_BYTES_MAX} bytes")));
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::key_set::KeySet;
 use super::remote::Remote;
 use super::settings::{IssuerSettings, JwtSettings};
-use super::verify::{Expected, Vouched, invalid, malformed};
+use super::verify::{AuthenticatedUser, Expected, invalid, malformed};
 use crate::{Error, PushDays};
 
 const MEMBER_CLAIM: &str = "hubbub_workspace_member";
@@ -50,7 +50,7 @@ impl JwtIssuers {
     /// Returns the user, and the value of the issuer's workspace claim if it has one.
     ///
     /// Several entries may name one issuer, for example while its secret is rotated. Any of them can accept the token.
-    pub async fn identify(&self, token: &str) -> Result<(Vouched, Option<String>), Error> {
+    pub async fn identify(&self, token: &str) -> Result<(AuthenticatedUser, Option<String>), Error> {
         if self.0.is_empty() {
             return Err(invalid("no issuer is configured; set `jwt.issuer` and its key"));
         }
@@ -82,12 +82,12 @@ fn push_days(claim: &Value) -> Result<Option<PushDays>, Error> {
 }
 
 impl Issuer {
-    fn user(&self, claims: &Value) -> Result<Vouched, Error> {
+    fn user(&self, claims: &Value) -> Result<AuthenticatedUser, Error> {
         let IssuerSettings { issuer, claims: rules, keep_email, .. } = &self.settings;
-        let mut vouched = Vouched::of(issuer, rules, claims, rules.verified_email(claims).filter(|_| *keep_email))?;
-        vouched.workspace_member = self.workspace_member(claims)?;
-        vouched.push_days = push_days(&claims[PUSH_CLAIM])?;
-        Ok(vouched)
+        let mut authenticated = AuthenticatedUser::of(issuer, rules, claims, rules.verified_email(claims).filter(|_| *keep_email))?;
+        authenticated.workspace_member = self.workspace_member(claims)?;
+        authenticated.push_days = push_days(&claims[PUSH_CLAIM])?;
+        Ok(authenticated)
     }
 
     /// Some providers can issue custom claims only as text.

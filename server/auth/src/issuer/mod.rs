@@ -23,4 +23,4 @@ pub use providers::OidcProviders;
 pub use rules::ClaimRules;
 pub use settings::{IssuerSettings, JwtSettings};
 pub use sso_settings::{CreateUsers, OidcSettings, ProviderKind};
-pub use verify::Vouched;
+pub use verify::AuthenticatedUser;

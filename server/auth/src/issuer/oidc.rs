@@ -24,7 +24,7 @@ use super::key_set::KeySet;
 use super::redeem::{Failure, TokenClient, Tokens};
 use super::remote::{Remote, WAITING_MAX, read_json, unavailable};
 use super::sso_settings::{OidcSettings, ProviderKind};
-use super::verify::{Expected, Vouched, invalid, malformed};
+use super::verify::{AuthenticatedUser, Expected, invalid, malformed};
 use crate::{Error, ExternalUser, secret};
 
 pub struct OidcProvider {
@@ -82,7 +82,7 @@ impl OidcProvider {
     /// The provider checks `redirect_uri` against the client's registered URIs. `prompt` makes it ask for credentials again.
     pub async fn start(&self, redirect_uri: &str, prompt: bool, linking: Option<LoginId>) -> Result<OidcFlow, Error> {
         if Url::parse(redirect_uri).is_err() {
-            return Err(Error::Rule("`redirect_uri` must be an absolute URL".to_owned()));
+            return Err(Error::Invalid("`redirect_uri` must be an absolute URL".to_owned()));
         }
         let metadata = self.metadata().await?;
         let kind = self.settings.kind();
@@ -116,7 +116,7 @@ impl OidcProvider {
     }
 
     /// Redeems the code, and applies the admission rules to the user's claims.
-    pub async fn identify(&self, grant: &OidcGrant, linking: Option<LoginId>) -> Result<Vouched, Error> {
+    pub async fn identify(&self, grant: &OidcGrant, linking: Option<LoginId>) -> Result<AuthenticatedUser, Error> {
         let _permit = self.in_flight.try_acquire().map_err(|_| Error::Busy)?;
         self.check_grant(grant, linking)?;
         let settings = &self.settings;
@@ -140,14 +140,14 @@ impl OidcProvider {
             tracing::warn!(issuer = settings.issuer, reason, "a user was not admitted");
             Error::Forbidden("your account has no access to this server; the server log has the reason")
         })?;
-        let mut vouched = Vouched::of(&metadata.issuer, &settings.claims, &claims, settings.verified_email(&claims))?;
-        vouched.claiming_email = settings.claiming_email(&claims);
+        let mut authenticated = AuthenticatedUser::of(&metadata.issuer, &settings.claims, &claims, settings.verified_email(&claims))?;
+        authenticated.claiming_email = settings.claiming_email(&claims);
         if let Some(tenant) = tenant_of(&metadata, &claims) {
             // Subjects are unique only within a tenant.
-            vouched.user.subject = format!("{tenant}/{}", vouched.user.subject);
-            vouched.user.issuer = settings.issuer.trim_end_matches('/').to_owned();
+            authenticated.user.subject = format!("{tenant}/{}", authenticated.user.subject);
+            authenticated.user.issuer = settings.issuer.trim_end_matches('/').to_owned();
         }
-        Ok(vouched)
+        Ok(authenticated)
     }
 
     /// Loads the provider's documents, and redeems a made-up code to see whether it accepts the client.

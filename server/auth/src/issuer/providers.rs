@@ -39,7 +39,7 @@ impl OidcProviders {
             return Err(Error::Forbidden("single sign-on is not configured; set `oidc.issuer`"));
         }
         let provider = self.0.iter().find(|provider| issuer.is_none_or(|issuer| provider.is_issuer(issuer)));
-        provider.ok_or_else(|| Error::Rule("`issuer` is none of those in `GET /v1/auth/providers`".to_owned()))
+        provider.ok_or_else(|| Error::Invalid("`issuer` is none of those in `GET /v1/auth/providers`".to_owned()))
     }
 
     /// The provider that started the grant's flow. A verifier from release 0.2.0 has no tag.

@@ -76,7 +76,7 @@ impl OidcSettings {
         let restricts = |claim: &str| IDENTIFYING_CLAIMS.contains(&claim);
         let groups_claim = &self.claims.groups_claim;
         let has_groups = !self.claims.allowed_groups.is_empty() && (groups_claim.is_empty() || restricts(groups_claim));
-        !self.allowed_domains.is_empty() || has_groups || self.claims.demanded_claims().any(restricts)
+        !self.allowed_domains.is_empty() || has_groups || self.claims.required_values().any(restricts)
     }
 }
 

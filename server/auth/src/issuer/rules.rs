@@ -108,7 +108,7 @@ impl ClaimRules {
     }
 
     /// The claims that must have a particular value.
-    pub(super) fn demanded_claims(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn required_values(&self) -> impl Iterator<Item = &str> {
         self.required_claims.iter().filter_map(|rule| Rule::parse(rule)).filter(|rule| !rule.excludes).map(|rule| rule.claim)
     }
 

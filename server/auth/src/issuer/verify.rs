@@ -77,7 +77,7 @@ impl Expected<'_> {
 }
 
 /// A user whom an issuer has authenticated, and whom its rules admit.
-pub struct Vouched {
+pub struct AuthenticatedUser {
     pub user: ExternalUser,
     /// The verified address, if it is to be stored with a new account.
     pub email: Option<String>,
@@ -89,7 +89,7 @@ pub struct Vouched {
     pub(super) claiming_email: Option<String>,
 }
 
-impl Vouched {
+impl AuthenticatedUser {
     /// Many applications send their numeric user id as `sub`.
     pub(super) fn of(issuer: &str, rules: &ClaimRules, claims: &Value, email: Option<String>) -> Result<Self, Error> {
         let subject = match &claims["sub"] {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use features::Host;
 use features::jobs::{Handler, Job, Queue};
-use features::mail::{Block, Letter};
+use features::mail::{Block, Email};
 use features::notify::Notifier;
 use schema::UserId;
 use schema::record::NotifyAccount;
@@ -89,13 +89,13 @@ impl Handler for NoticeMailer {
 }
 
 /// It has no link, so that a forged notice with one stands out.
-fn letter(username: &str, change: &CredentialChange) -> Letter {
+fn letter(username: &str, change: &CredentialChange) -> Email {
     let summary = summary(change.kind);
     let time = httpdate::fmt_http_date(std::time::UNIX_EPOCH + std::time::Duration::from_millis(change.at));
     let advice = "If you did not expect this, ask an administrator at once to reset your password. You can review your account under \
                   Settings > Security.";
     let blocks = vec![Block::Text(format!("{summary} for the Hubbub account @{username} on {time}.")), Block::Text(advice.to_owned())];
-    Letter { subject: format!("Security notice: {}", summary[..1].to_lowercase() + &summary[1..]), blocks, unsubscribe: None }
+    Email { subject: format!("Security notice: {}", summary[..1].to_lowercase() + &summary[1..]), blocks, unsubscribe: None }
 }
 
 fn summary(kind: CredentialChangeKind) -> &'static str {

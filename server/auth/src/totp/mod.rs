@@ -78,7 +78,7 @@ impl Auth {
         let recovery_hashes = codes.iter().map(|code| code::recovery_hash(code)).collect();
         let factor = TotpFactor { recovery_hashes, ..factor };
         if let Put::Conflict { .. } = self.put(&factor, Expect::Version(version)).await? {
-            return Err(Error::Again);
+            return Err(Error::Retry);
         }
         self.notify_change(factor.user, change, None).await;
         Ok(RecoveryCodes { codes })
@@ -115,7 +115,7 @@ impl Auth {
             }
             back_off(attempt).await;
         }
-        Err(Error::Again)
+        Err(Error::Retry)
     }
 }
 

@@ -73,7 +73,7 @@ impl Listener {
     }
 
     /// Whether half of the connections that HTTP can have are in use.
-    fn is_crowded(&self) -> bool {
+    fn is_half_full(&self) -> bool {
         let free = self.budget().connections_max.saturating_sub(self.workers.connections());
         self.http_connections() > free.min(self.workers.limits().http_connections_max) / 2
     }
@@ -83,7 +83,7 @@ impl Listener {
         if self.proxies.contains(address) {
             return PROXY_IDLE_TIMEOUT;
         }
-        if self.is_crowded() || self.workers.addresses().is_half_used(address, SocketKind::Http) { Duration::ZERO } else { IDLE_TIMEOUT }
+        if self.is_half_full() || self.workers.addresses().is_half_used(address, SocketKind::Http) { Duration::ZERO } else { IDLE_TIMEOUT }
     }
 
     async fn serve_http<S>(self: Arc<Self>, stream: S, peer: SocketAddr, secure: bool, address_permit: Option<AddressPermit>)
@@ -159,7 +159,7 @@ impl Listener {
             None => self.router.call(request).await?,
         };
         // A proxy's idle connections must not use up the reserve, and it is told instead of being timed out.
-        if self.is_draining() || (connection.is_proxy && self.is_crowded()) {
+        if self.is_draining() || (connection.is_proxy && self.is_half_full()) {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)

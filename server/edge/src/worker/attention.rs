@@ -98,7 +98,7 @@ impl IoWorker {
         let number = self.rooms.number(room)?;
         let includes_viewers = except != Some(ALL_VIEWERS);
         // Another worker's connection may have the same slab index.
-        let except = except.filter(|id| id.lot == self.worker_index).and_then(|id| self.slab.find(id));
+        let except = except.filter(|id| id.worker == self.worker_index).and_then(|id| self.slab.find(id));
         let recipients = match event.event() {
             _ if except.is_some() => Recipients::Members { except },
             ServerEvent::Signal(signal) if is_for_viewers(signal) => match (signal.kind == FLOATING_REACTIONS, includes_viewers) {

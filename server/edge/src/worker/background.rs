@@ -15,13 +15,13 @@ use super::work::Work;
 
 /// Work that continues, in order, when the background fan-out has ended.
 #[derive(Default)]
-pub(super) struct Parked {
+pub(super) struct DeferredWork {
     work: VecDeque<Work>,
     /// A restarted subscription is parked. It must precede the room's later output, which is therefore parked too.
     holds_room: bool,
 }
 
-impl Parked {
+impl DeferredWork {
     pub fn is_empty(&self) -> bool {
         self.work.is_empty()
     }
@@ -40,7 +40,7 @@ impl IoWorker {
         let is_paced = self.rooms.number(fan_out.room).is_some_and(|number| self.tick_ms(number).is_some());
         // Closed connections are freed only between fan-outs, so overlapping ones must not follow each other without end.
         // The same goes for parked work.
-        let is_awaited = !self.leaving.is_empty() || !self.parked.is_empty();
+        let is_awaited = !self.leaving.is_empty() || !self.deferred.is_empty();
         if is_paced && self.background.is_none() && fan_out.removed.is_none() && !is_awaited {
             self.background = Some(FanOut { is_in_background: true, ..fan_out });
         } else {
@@ -63,18 +63,18 @@ impl IoWorker {
 
     /// The next work that can run now. `None` if the queue is empty, or must wait for the background fan-out.
     pub(super) fn next_work(&mut self) -> Option<Work> {
-        if !self.parked.is_empty() && self.background.is_none() && !self.work_queue.front().is_some_and(Work::is_in_progress) {
-            std::mem::take(&mut self.parked).work.into_iter().rev().for_each(|work| self.work_queue.push_front(work));
+        if !self.deferred.is_empty() && self.background.is_none() && !self.work_queue.front().is_some_and(Work::is_in_progress) {
+            std::mem::take(&mut self.deferred).work.into_iter().rev().for_each(|work| self.work_queue.push_front(work));
         }
         loop {
             let work = self.work_queue.pop_front()?;
             let Some(busy) = self.background.as_ref().map(|fan_out| fan_out.room) else { return Some(work) };
             let must_follow = self.must_follow_background(&work, busy);
-            let holds_room = self.parked.holds_room;
+            let holds_room = self.deferred.holds_room;
             let is_parked = match &work {
                 Work::Trace(..) | Work::Command(WorkerCommand::Page { .. }) => must_follow,
                 Work::Command(WorkerCommand::Viewer(ViewerCommand::Start { subscribed, .. })) => {
-                    self.parked.holds_room |= must_follow;
+                    self.deferred.holds_room |= must_follow;
                     must_follow || holds_room && matches!(subscribed.event(), ServerEvent::Subscribed(frame) if frame.room == busy)
                 }
                 Work::Command(WorkerCommand::Viewer(ViewerCommand::Stop { room, .. })) => must_follow || holds_room && *room == busy,
@@ -92,7 +92,7 @@ impl IoWorker {
             // A member's initial sync must not overtake its `Join`, so that cannot be parked.
             let is_blocked = holds_room && matches!(&work, Work::Command(WorkerCommand::Join { room, .. }) if *room == busy);
             if is_parked {
-                self.parked.work.push_back(work);
+                self.deferred.work.push_back(work);
             } else if must_follow || is_blocked {
                 self.work_queue.push_front(work);
                 return None;
@@ -111,28 +111,28 @@ impl IoWorker {
             Work::Tick(room) | Work::Trace(room, _) => *room == busy,
             Work::FanOut(fan_out) => fan_out.room == busy,
             Work::Overflowed { .. } | Work::Drain { .. } => true,
-            Work::Inquiry(_) => false,
+            Work::RoomsQuery(_) => false,
             Work::Command(command) => match command {
                 WorkerCommand::Join { connection, room, .. }
-                | WorkerCommand::Part { connection, room }
+                | WorkerCommand::Leave { connection, room }
                 | WorkerCommand::Viewer(ViewerCommand::Stop { connection, room, .. }) => is_subscribed(connection, *room),
                 WorkerCommand::Page { connection, page, .. } => is_subscribed(connection, page.room),
                 WorkerCommand::Viewer(ViewerCommand::Start { connection, subscribed, .. }) => {
                     matches!(subscribed.event(), ServerEvent::Subscribed(frame) if is_subscribed(connection, frame.room))
                 }
                 WorkerCommand::Batch { room, removed: Some(_), .. }
-                | WorkerCommand::Lose { room, .. }
+                | WorkerCommand::CloseSubscribers { room, .. }
                 | WorkerCommand::Viewer(ViewerCommand::Restrict { room, .. } | ViewerCommand::Ban { room, .. }) => *room == busy,
                 WorkerCommand::Batch { removed: None, .. }
                 | WorkerCommand::Ephemeral { .. }
                 | WorkerCommand::Traced { .. }
                 | WorkerCommand::Receipts(_)
-                | WorkerCommand::Greet { .. }
+                | WorkerCommand::InitialSync { .. }
                 | WorkerCommand::Send { .. }
                 | WorkerCommand::Close { .. }
                 | WorkerCommand::Lease { .. }
                 | WorkerCommand::RevokeKey(_)
-                | WorkerCommand::Slowest { .. }
+                | WorkerCommand::CloseSlowest { .. }
                 | WorkerCommand::Drain(_) => false,
             },
         }

@@ -164,7 +164,7 @@ impl IoWorker {
     pub(super) fn drop_all(&mut self) {
         self.work_queue.clear();
         self.background = None;
-        self.parked = Default::default();
+        self.deferred = Default::default();
         self.ready.clear();
         self.delivery = Default::default();
         self.scratch = vec![0; SCRATCH_BYTES];

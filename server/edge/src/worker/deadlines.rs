@@ -77,7 +77,7 @@ impl IoWorker {
             Expiry::DropSocket => self.drop_socket(index, None),
             Expiry::SendHeartbeat => {
                 let entry = self.slab.at(index);
-                entry.awaits_answer = true;
+                entry.awaits_response = true;
                 entry.last_activity = self.now;
                 self.send_heartbeat(index);
                 self.schedule_next_check(index);
@@ -88,7 +88,7 @@ impl IoWorker {
                 // A worker that has stalled may not have polled this socket yet.
                 self.slab.at(index).unread = true;
                 self.read(index);
-                if self.slab.at(index).awaits_answer {
+                if self.slab.at(index).awaits_response {
                     self.close(index, CloseCode::Silent);
                 } else {
                     self.schedule_next_check(index);
@@ -134,7 +134,7 @@ impl IoWorker {
 fn silence_deadline(entry: &Entry, since: Tick, heartbeat_ms: u32) -> (Tick, Expiry) {
     if !entry.gets_heartbeats() {
         (since.after_ms(heartbeat_ms.saturating_mul(2)), Expiry::Close(CloseCode::Silent))
-    } else if entry.awaits_answer {
+    } else if entry.awaits_response {
         (Sweeps::new(heartbeat_ms).answer_deadline(since), Expiry::CloseUnlessAnswered)
     } else {
         (Sweeps::new(heartbeat_ms).heartbeat_at(since), Expiry::SendHeartbeat)

@@ -40,7 +40,7 @@ impl IoWorker {
     /// Announces the drain to the next slice of connections, and closes those without an initial sync. Returns whether all are done.
     pub(super) fn drain_slice(&mut self, drain: Drain, next: &mut u32, budget: &mut usize) -> bool {
         if !self.is_draining() {
-            self.draining = Some(self.now.after_ms(drain.within_ms));
+            self.draining = Some(self.now.after_ms(drain.timeout_ms));
         }
         while *budget > 0 && *next < self.slab.index_count() {
             let index = *next;
@@ -51,7 +51,7 @@ impl IoWorker {
                 Phase::AwaitingHello | Phase::Syncing => self.close(index, CloseCode::Drain),
                 Phase::Live => {
                     self.send_event(index, &ServerEvent::Draining {});
-                    if !drain.in_turn {
+                    if !drain.is_staggered {
                         self.drain_connection(index, rand::random_range(0..=drain.spread_ms));
                     }
                 }
@@ -62,7 +62,7 @@ impl IoWorker {
         if is_done {
             let progress =
                 StaggeredDrain { started_ms: self.now_ms, spread_ms: drain.spread_ms, count: self.slab.occupied(), drained: 0, next: 0 };
-            self.staggered_drain = drain.in_turn.then_some(progress);
+            self.staggered_drain = drain.is_staggered.then_some(progress);
         }
         is_done
     }

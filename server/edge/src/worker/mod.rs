@@ -52,7 +52,7 @@ use super::wake::WAKE;
 use super::workers::{NewConnection, Shared, WorkerHandle, WorkerMode};
 use super::{WorkerEvent, outbox};
 use attention::Attention;
-use background::Parked;
+use background::DeferredWork;
 use backlog::Backlog;
 use batch::PendingWrites;
 use drain::StaggeredDrain;
@@ -99,7 +99,7 @@ pub(super) struct IoWorker {
     work_queue: VecDeque<Work>,
     backlog: Backlog,
     background: Option<FanOut>,
-    parked: Parked,
+    deferred: DeferredWork,
     /// The output that `flush_writes` writes to the sockets.
     delivery: PendingWrites,
     /// Events that have not been passed to the sink yet.
@@ -163,7 +163,7 @@ impl IoWorker {
             work_queue: VecDeque::new(),
             backlog: Backlog::default(),
             background: None,
-            parked: Parked::default(),
+            deferred: DeferredWork::default(),
             delivery: PendingWrites::default(),
             pending_events: VecDeque::new(),
             ready: Vec::new(),
@@ -183,12 +183,12 @@ impl IoWorker {
         while !self.shared.stopping.load(Ordering::Acquire) {
             match self.wait(&mut events) {
                 Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
-                    tracing::error!(lot = self.worker_index, %error, "I/O worker failed to poll; closing its connections");
+                    tracing::error!(worker = self.worker_index, %error, "I/O worker failed to poll; closing its connections");
                     break;
                 }
                 _ => {
                     if catch_unwind(AssertUnwindSafe(|| self.run_iteration(&events))).is_err() {
-                        tracing::error!(lot = self.worker_index, "I/O worker panicked; closing its connections and continuing");
+                        tracing::error!(worker = self.worker_index, "I/O worker panicked; closing its connections and continuing");
                         self.drop_all();
                     }
                 }
@@ -254,7 +254,7 @@ impl IoWorker {
     }
 
     fn sleep_timeout(&self) -> Option<Duration> {
-        let has_output = !self.work_queue.is_empty() || self.background.is_some() || !self.parked.is_empty() || !self.due.is_empty();
+        let has_output = !self.work_queue.is_empty() || self.background.is_some() || !self.deferred.is_empty() || !self.due.is_empty();
         if has_output || !self.ready.is_empty() || self.inbox_unchecked {
             return Some(Duration::ZERO);
         }
@@ -300,7 +300,7 @@ impl IoWorker {
     }
 
     fn id(&mut self, index: u32) -> ConnectionId {
-        ConnectionId { lot: self.worker_index, generation: self.slab.at(index).generation, index }
+        ConnectionId { worker: self.worker_index, generation: self.slab.at(index).generation, index }
     }
 
     fn outbox_limits(&self) -> outbox::OutboxLimits {

@@ -1,6 +1,6 @@
 //! Starts and ends a connection's subscriptions. A connection is in a room's list once, as a member, a viewer or both.
 
-use actors::worker_queue::Inquiry;
+use actors::worker_queue::RoomsQuery;
 use schema::{ConnectionId, RoomId, UserId};
 
 use super::IoWorker;
@@ -18,7 +18,7 @@ impl IoWorker {
             slab.client(index).is_some_and(|client| !client.is_anonymous && (!is_live || client.user == user))
         };
         let Some(index) = self.slab.find(connection).filter(|index| belongs_to_user(&mut self.slab, *index)) else {
-            return self.report_left(room);
+            return self.report_unsubscribed(room);
         };
         self.subscribe(index, room).set(Subscriber::MEMBER, true);
         // Records the user before the initial sync, because a removal may be broadcast before it.
@@ -32,7 +32,7 @@ impl IoWorker {
         let number = match self.subscriber_in(index, room) {
             Some((number, _)) => {
                 self.send_held_events(room, number, index);
-                self.report_left(room);
+                self.report_unsubscribed(room);
                 number
             }
             None => {
@@ -55,7 +55,7 @@ impl IoWorker {
         Some((number, *self.rooms.find(&mut self.slab, index, number)?))
     }
 
-    pub(super) fn answer_inquiry(&mut self, Inquiry { connection, answer }: Inquiry) {
+    pub(super) fn answer_rooms_query(&mut self, RoomsQuery { connection, response }: RoomsQuery) {
         let Some(index) = self.slab.find(connection).filter(|index| self.slab.at(*index).accepts_events()) else { return };
         let mut rooms = Vec::new();
         for subscription in self.slab.at(index).subscriptions.as_slice() {
@@ -64,7 +64,7 @@ impl IoWorker {
             }
         }
         // The caller may have given up.
-        let _ = answer.send(rooms);
+        let _ = response.send(rooms);
     }
 
     pub(super) fn remove_member(&mut self, room: RoomId, user: UserId) {
@@ -102,7 +102,7 @@ impl IoWorker {
         self.leases.remove(index, Scope::Viewer(number));
         let Some(room) = self.rooms.leave(&mut self.slab, index, number) else { return };
         self.count_viewers(room, -i32::from(is_viewer));
-        self.report_left(room);
+        self.report_unsubscribed(room);
         if self.rooms.number(room).is_none() {
             self.ticks.remove_room(room);
             self.attention.remove_room(room);
@@ -110,7 +110,7 @@ impl IoWorker {
     }
 
     /// Reports the end of a subscription. Every `Join` must be matched by exactly one report, even if it was never applied.
-    pub(super) fn report_left(&mut self, room: RoomId) {
-        self.emit(WorkerEvent::Left { room, lot: self.worker_index, count: 1 });
+    pub(super) fn report_unsubscribed(&mut self, room: RoomId) {
+        self.emit(WorkerEvent::Unsubscribed { room, lot: self.worker_index, count: 1 });
     }
 }

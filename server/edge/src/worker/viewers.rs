@@ -98,16 +98,16 @@ impl IoWorker {
         let room = frame.room;
         let head = frame.head;
         let has_space = self.has_space_for_snapshot(connection);
-        let Some(index) = self.slab.find(connection) else { return self.report_left(room) };
+        let Some(index) = self.slab.find(connection) else { return self.report_unsubscribed(room) };
         if !has_space {
             self.send_encoded(index, EncodedEvent::new(outbox_full(id)));
-            return self.report_left(room);
+            return self.report_unsubscribed(room);
         }
         let was_viewer = self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER));
         if !was_viewer && self.viewed_rooms(index) >= SUBSCRIPTIONS_MAX {
             let message = format!("a connection can view at most {SUBSCRIPTIONS_MAX} rooms");
             self.send_encoded(index, EncodedEvent::new(ServerEvent::Error(Refusal { message, ..Refusal::new(id, ErrorCode::TooLong) })));
-            return self.report_left(room);
+            return self.report_unsubscribed(room);
         }
         let subscriber = self.subscribe(index, room);
         subscriber.set(Subscriber::VIEWER, true);

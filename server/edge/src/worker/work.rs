@@ -3,7 +3,7 @@
 //! A room's batches are merged as long as no subscription changes between them.
 
 use actors::trace::WriteTrace;
-use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, Inquiry, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, RoomsQuery, ViewerCommand, WorkerCommand};
 use schema::hash::FastMap;
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
@@ -23,7 +23,7 @@ const WORK_PER_MESSAGE: usize = 4;
 
 pub(super) enum Work {
     Command(WorkerCommand),
-    Inquiry(Inquiry),
+    RoomsQuery(RoomsQuery),
     /// The room's tick has ended.
     Tick(RoomId),
     /// A traced event's output precedes this, so the trace waits for no tick.
@@ -52,7 +52,7 @@ impl IoWorker {
     pub(super) fn take_inbox(&mut self) {
         self.work_queue.shrink_to(RETAINED_CAPACITY);
         let mut inbox = std::mem::take(&mut self.inbox);
-        let inquiries = self.commands.take_inquiries();
+        let queries = self.commands.take_rooms_queries();
         let (overflowed, since) = self.commands.take_with_time(&mut inbox);
         self.backlog.since = since;
         let mut open: FastMap<RoomId, usize> = FastMap::default();
@@ -79,21 +79,21 @@ impl IoWorker {
                 | WorkerCommand::Close { .. }
                 | WorkerCommand::Lease { .. }
                 | WorkerCommand::RevokeKey(_)
-                | WorkerCommand::Slowest { .. }
+                | WorkerCommand::CloseSlowest { .. }
                 | WorkerCommand::Traced { .. } => {
                     self.work_queue.push_back(Work::Command(command));
                 }
                 WorkerCommand::Join { .. }
-                | WorkerCommand::Part { .. }
-                | WorkerCommand::Greet { .. }
-                | WorkerCommand::Lose { .. }
+                | WorkerCommand::Leave { .. }
+                | WorkerCommand::InitialSync { .. }
+                | WorkerCommand::CloseSubscribers { .. }
                 | WorkerCommand::Viewer(_) => {
                     open.clear();
                     self.work_queue.push_back(Work::Command(command));
                 }
             }
         }
-        self.work_queue.extend(inquiries.into_iter().map(Work::Inquiry));
+        self.work_queue.extend(queries.into_iter().map(Work::RoomsQuery));
         // Neither buffer keeps its capacity after a spike.
         inbox.shrink_to(RETAINED_CAPACITY);
         self.inbox = inbox;
@@ -135,9 +135,9 @@ impl IoWorker {
                     self.handle_command(command);
                     None
                 }
-                Work::Inquiry(inquiry) => {
+                Work::RoomsQuery(query) => {
                     budget -= 1;
-                    self.answer_inquiry(inquiry);
+                    self.answer_rooms_query(query);
                     None
                 }
                 Work::Overflowed { mut next } => {
@@ -182,12 +182,12 @@ impl IoWorker {
     fn handle_command(&mut self, command: WorkerCommand) {
         match command {
             WorkerCommand::Join { connection, user, room } => self.join(connection, user, room),
-            WorkerCommand::Part { connection, room } => {
+            WorkerCommand::Leave { connection, room } => {
                 if let Some(index) = self.slab.find(connection) {
                     self.end_role(index, room, Subscriber::MEMBER);
                 }
             }
-            WorkerCommand::Greet { connection, user, events } => self.complete_initial_sync(connection, user, events),
+            WorkerCommand::InitialSync { connection, user, events } => self.complete_initial_sync(connection, user, events),
             WorkerCommand::Send { connection, event } => {
                 if let Some(index) = self.slab.find(connection) {
                     self.send_encoded(index, event);
@@ -203,10 +203,12 @@ impl IoWorker {
                     self.close(index, code);
                 }
             }
-            WorkerCommand::Lose { room, code } => self.select(room, |_, _| true).into_iter().for_each(|index| self.close(index, code)),
+            WorkerCommand::CloseSubscribers { room, code } => {
+                self.select(room, |_, _| true).into_iter().for_each(|index| self.close(index, code))
+            }
             WorkerCommand::Lease { connection, room, lease } => self.set_lease(connection, room, lease),
             WorkerCommand::RevokeKey(key) => self.revoke_key(key),
-            WorkerCommand::Slowest { bytes } => self.close_slowest(bytes),
+            WorkerCommand::CloseSlowest { bytes } => self.close_slowest(bytes),
             WorkerCommand::Traced { room, writing } => {
                 if let Some(writing) = self.ticks.hold_trace(room, writing) {
                     self.work_queue.push_front(Work::Trace(room, writing));
@@ -230,7 +232,7 @@ impl IoWorker {
         // The initial rooms are complete. Any further ones are added singly.
         self.slab.at(index).subscriptions.shrink_to_fit();
         if let Some(replaced) = self.shared.users.add_connection(user, connection, self.now_ms) {
-            self.shared.queues[usize::from(replaced.lot)].push(WorkerCommand::Close { connection: replaced, code: CloseCode::Replaced });
+            self.shared.queues[usize::from(replaced.worker)].push(WorkerCommand::Close { connection: replaced, code: CloseCode::Replaced });
         }
         if let Some(recent) = self.recent_rooms.remove(&index) {
             recent.shorten(&mut events);

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use features::audit::Audit;
 use hubbub_auth::Error;
-use hubbub_auth::issuer::{JwtIssuers, Vouched};
+use hubbub_auth::issuer::{AuthenticatedUser, JwtIssuers};
 use schema::record::User;
 use schema::rest::{AuditActor, ClaimAccount, ClaimPreview, ExchangeToken, PreviewClaim};
 use schema::{ErrorCode, UserId};
@@ -29,16 +29,16 @@ pub async fn claim(State(http): State<Http>, client: ClientInfo, Body(body): Bod
     match (grant, token) {
         (Some(grant), None) => {
             let origin = client.origin(device, label);
-            let vouched = oidc::identify(&http, &grant, origin.address).await?;
-            let user = Box::pin(with_code(&http, &code, &vouched)).await?;
-            Box::pin(oidc::sign_in(&http, &client, origin, user, &vouched)).await
+            let authenticated = oidc::identify(&http, &grant, origin.address).await?;
+            let user = Box::pin(with_code(&http, &code, &authenticated)).await?;
+            Box::pin(oidc::sign_in(&http, &client, origin, user, &authenticated)).await
         }
         (None, Some(token)) => {
-            let (vouched, tenant) = http.service::<Arc<JwtIssuers>>()?.identify(&token).await?;
+            let (authenticated, tenant) = http.service::<Arc<JwtIssuers>>()?.identify(&token).await?;
             if tenant.is_some() {
                 return Err(Problem::new(ErrorCode::Forbidden, "a tenant's user cannot claim an imported account"));
             }
-            Box::pin(with_code(&http, &code, &vouched)).await?;
+            Box::pin(with_code(&http, &code, &authenticated)).await?;
             let request = ExchangeToken { token, device: Some(device), label };
             Ok(Box::pin(jwt::exchange(State(http), client, Body(request))).await?.into_response())
         }
@@ -46,36 +46,36 @@ pub async fn claim(State(http): State<Http>, client: ClientInfo, Body(body): Bod
     }
 }
 
-async fn with_code(http: &Http, code: &str, vouched: &Vouched) -> Result<UserId, Problem> {
-    let user = http.0.auth.claim_with_code(code, &identity_of(vouched)).await.map_err(explain)?;
-    audit(http, user.id, "link", Some(vouched)).await;
-    Box::pin(store_address(http, &user, code, vouched)).await?;
+async fn with_code(http: &Http, code: &str, authenticated: &AuthenticatedUser) -> Result<UserId, Problem> {
+    let user = http.0.auth.claim_with_code(code, &identity_of(authenticated)).await.map_err(explain)?;
+    audit(http, user.id, "link", Some(authenticated)).await;
+    Box::pin(store_address(http, &user, code, authenticated)).await?;
     Ok(user.id)
 }
 
 /// For the first sign-in of an identity at the provider with this issuer.
-pub(super) async fn with_address(http: &Http, provider: &str, vouched: &Vouched) -> Result<Option<UserId>, Problem> {
-    let Some(address) = vouched.claiming_email() else { return Ok(None) };
-    let Some(user) = http.0.auth.claim_with_address(provider, address, &identity_of(vouched)).await? else { return Ok(None) };
-    audit(http, user.id, "address", Some(vouched)).await;
-    Box::pin(store_address(http, &user, "", vouched)).await?;
+pub(super) async fn with_address(http: &Http, provider: &str, authenticated: &AuthenticatedUser) -> Result<Option<UserId>, Problem> {
+    let Some(address) = authenticated.claiming_email() else { return Ok(None) };
+    let Some(user) = http.0.auth.claim_with_address(provider, address, &identity_of(authenticated)).await? else { return Ok(None) };
+    audit(http, user.id, "address", Some(authenticated)).await;
+    Box::pin(store_address(http, &user, "", authenticated)).await?;
     Ok(Some(user.id))
 }
 
 /// The address that received the code takes precedence over the issuer's.
-async fn store_address(http: &Http, user: &User, code: &str, vouched: &Vouched) -> Result<(), Error> {
+async fn store_address(http: &Http, user: &User, code: &str, authenticated: &AuthenticatedUser) -> Result<(), Error> {
     note_claim(http, &user.name, code).await;
     let address = AddressChange::begin(http, user.id).await?;
-    keep_email(http, user.id, vouched).await;
+    keep_email(http, user.id, authenticated).await;
     address.finish_if_first(http).await
 }
 
 /// The routes are not marked `audited`, because most calls of two of them claim nothing.
-pub(crate) async fn audit(http: &Http, user: UserId, proof: &str, vouched: Option<&Vouched>) {
+pub(crate) async fn audit(http: &Http, user: UserId, proof: &str, authenticated: Option<&AuthenticatedUser>) {
     let Some(log) = http.enabled::<Audit>() else { return };
     let mut targets = vec![("proof", proof.to_owned())];
-    if let Some(vouched) = vouched {
-        targets.push(("issuer", vouched.user.issuer.clone()));
+    if let Some(authenticated) = authenticated {
+        targets.push(("issuer", authenticated.user.issuer.clone()));
     }
     log.record(AuditActor::User(user), "claimAccount", &targets).await;
 }

@@ -18,23 +18,23 @@ use crate::request::Body;
 use crate::{Http, Problem, tenants};
 
 pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): Body<ExchangeToken>) -> Result<Json<Tokens>, Problem> {
-    let (mut vouched, claimed) = http.service::<Arc<JwtIssuers>>()?.identify(&body.token).await?;
+    let (mut authenticated, claimed) = http.service::<Arc<JwtIssuers>>()?.identify(&body.token).await?;
     let workspace = if let Some(name) = claimed { Some(http.service::<Tenants>()?.find(&name).await?) } else { None };
     tenants::lifecycle::require_active(&http, workspace).await?;
-    vouched.user.issuer = issuer_in(workspace, &vouched.user.issuer);
-    let user = super::upsert(&http, &vouched).await?;
+    authenticated.user.issuer = issuer_in(workspace, &authenticated.user.issuer);
+    let user = super::upsert(&http, &authenticated).await?;
     // A disabled account may be in the middle of its erasure, so it must not join. It gets no token either.
     if workspace.is_some()
         && !http.0.auth.is_disabled(user.id).await?
-        && !tenants::place(&http, workspace, user.id, vouched.workspace_member()).await?
+        && !tenants::place(&http, workspace, user.id, authenticated.workspace_member()).await?
     {
         return Err(RequestError::from(Denial::Sanctioned(SanctionKind::Ban)).into());
     }
     let origin = client.origin(body.device.unwrap_or_default(), body.label);
     let device = origin.device;
-    let tokens = http.0.auth.issue_access_for_jwt(user.id, origin, vouched.expires_at_s()).await?;
-    super::recheck(&http, Identity { user: user.id, login: tokens.login, device }, &vouched).await?;
-    http.0.auth.keep_pushes(&tokens, vouched.push_days()).await?;
+    let tokens = http.0.auth.issue_access_for_jwt(user.id, origin, authenticated.expires_at_s()).await?;
+    super::recheck(&http, Identity { user: user.id, login: tokens.login, device }, &authenticated).await?;
+    http.0.auth.keep_pushes(&tokens, authenticated.push_days()).await?;
     Ok(Json(tokens))
 }
 

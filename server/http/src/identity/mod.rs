@@ -12,7 +12,7 @@ use axum::Json;
 use axum::extract::State;
 use features::notify::Notifier;
 use hubbub_auth::Identity;
-use hubbub_auth::issuer::Vouched;
+use hubbub_auth::issuer::AuthenticatedUser;
 use schema::UserId;
 use schema::record::User;
 use schema::rest::{AccountSecurity, LinkedIdentity};
@@ -24,21 +24,21 @@ pub async fn security(State(http): State<Http>, Caller(who): Caller) -> Result<J
     Ok(Json(http.0.auth.account_security(who).await?))
 }
 
-async fn upsert(http: &Http, vouched: &Vouched) -> Result<User, Problem> {
-    let (user, is_new) = http.0.auth.upsert_external_with(&vouched.user, &vouched.for_new_account()).await?;
+async fn upsert(http: &Http, authenticated: &AuthenticatedUser) -> Result<User, Problem> {
+    let (user, is_new) = http.0.auth.upsert_external_with(&authenticated.user, &authenticated.for_new_account()).await?;
     if is_new {
-        keep_email(http, user.id, vouched).await;
+        keep_email(http, user.id, authenticated).await;
     }
     Ok(user)
 }
 
-fn identity_of(vouched: &Vouched) -> LinkedIdentity {
-    LinkedIdentity { issuer: vouched.user.issuer.clone(), subject: vouched.user.subject.clone() }
+fn identity_of(authenticated: &AuthenticatedUser) -> LinkedIdentity {
+    LinkedIdentity { issuer: authenticated.user.issuer.clone(), subject: authenticated.user.subject.clone() }
 }
 
 /// Repeats the check after the session was opened, because a concurrent reset may have missed that session.
-async fn recheck(http: &Http, session: Identity, vouched: &Vouched) -> Result<(), Problem> {
-    let checked = http.0.auth.check_can_sign_in(session.user, &identity_of(vouched)).await;
+async fn recheck(http: &Http, session: Identity, authenticated: &AuthenticatedUser) -> Result<(), Problem> {
+    let checked = http.0.auth.check_can_sign_in(session.user, &identity_of(authenticated)).await;
     if checked.is_err() {
         http.0.auth.cancel_login(session).await?;
     }
@@ -46,8 +46,8 @@ async fn recheck(http: &Http, session: Identity, vouched: &Vouched) -> Result<()
 }
 
 /// A failure does not stop the sign-in, because the user can still add the address.
-async fn keep_email(http: &Http, user: UserId, vouched: &Vouched) {
-    if let (Some(address), Ok(notifier)) = (&vouched.email, http.service::<Arc<Notifier>>())
+async fn keep_email(http: &Http, user: UserId, authenticated: &AuthenticatedUser) {
+    if let (Some(address), Ok(notifier)) = (&authenticated.email, http.service::<Arc<Notifier>>())
         && let Err(error) = Box::pin(notifier.adopt_email(user, address)).await
     {
         tracing::warn!(%user, %error, "cannot store the address from the identity provider");

@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hubbub_auth::Origin;
-use hubbub_auth::issuer::{OidcProviders, Vouched};
+use hubbub_auth::issuer::{AuthenticatedUser, OidcProviders};
 use schema::record::Ceiling;
 use schema::refusal::Reason;
 use schema::rest::{FinishOidc, LinkedIdentity, OidcFlow, OidcGrant, Reauthentication, SignInProviders, StartOidc, StartOidcLink};
@@ -49,23 +49,23 @@ pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Bo
     let auth = &http.0.auth;
     let origin = client.origin(body.device, body.label);
     let provider = providers.of(&body.grant)?;
-    let vouched = identify(&http, &body.grant, origin.address).await?;
-    let known = auth.external_user(&vouched.user.issuer, &vouched.user.subject).await?;
+    let authenticated = identify(&http, &body.grant, origin.address).await?;
+    let known = auth.external_user(&authenticated.user.issuer, &authenticated.user.subject).await?;
     let user = match known {
         Some(user) => {
-            auth.check_can_sign_in(user.id, &super::identity_of(&vouched)).await?;
+            auth.check_can_sign_in(user.id, &super::identity_of(&authenticated)).await?;
             user.id
         }
-        None => match Box::pin(super::claim::with_address(&http, &provider.describe().issuer, &vouched)).await? {
+        None => match Box::pin(super::claim::with_address(&http, &provider.describe().issuer, &authenticated)).await? {
             Some(user) => user,
-            None if provider.creates_users() => super::upsert(&http, &vouched).await?.id,
+            None if provider.creates_users() => super::upsert(&http, &authenticated).await?.id,
             None => return Err(Problem::from(Reason::IdentityUnknown)),
         },
     };
-    sign_in(&http, &client, origin, user, &vouched).await
+    sign_in(&http, &client, origin, user, &authenticated).await
 }
 
-pub(super) async fn identify(http: &Http, grant: &OidcGrant, client: IpAddr) -> Result<Vouched, Problem> {
+pub(super) async fn identify(http: &Http, grant: &OidcGrant, client: IpAddr) -> Result<AuthenticatedUser, Problem> {
     let providers = providers(http)?;
     let provider = providers.of(grant)?;
     Ok(http.0.auth.limit_failures(client, Box::pin(provider.identify(grant, None))).await?)
@@ -76,10 +76,10 @@ pub(super) async fn sign_in(
     client: &ClientInfo,
     origin: Origin,
     user: UserId,
-    vouched: &Vouched,
+    authenticated: &AuthenticatedUser,
 ) -> Result<Response, Problem> {
     let signed_in = http.0.auth.start_provider_login(user, origin).await?;
-    super::recheck(http, signed_in.identity, vouched).await?;
+    super::recheck(http, signed_in.identity, authenticated).await?;
     Ok(tokens(http, client, signed_in, !client.is_native))
 }
 
@@ -97,11 +97,11 @@ pub async fn start_link(
 }
 
 pub async fn finish_link(State(http): State<Http>, Caller(who): Caller, Body(grant): Body<OidcGrant>) -> Result<StatusCode, Problem> {
-    let vouched = Box::pin(providers(&http)?.of(&grant)?.identify(&grant, Some(who.login))).await?;
+    let authenticated = Box::pin(providers(&http)?.of(&grant)?.identify(&grant, Some(who.login))).await?;
     let address = AddressChange::begin(&http, who.user).await?;
     let session = http.0.auth.item_grant(who).await?;
-    Box::pin(http.0.auth.link_identity_with(session, who.user, &super::identity_of(&vouched))).await?;
-    super::keep_email(&http, who.user, &vouched).await;
+    Box::pin(http.0.auth.link_identity_with(session, who.user, &super::identity_of(&authenticated))).await?;
+    super::keep_email(&http, who.user, &authenticated).await;
     address.finish_if_first(&http).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -24,7 +24,7 @@ const PAYLOAD_BYTES_MAX: usize = 1 << 20;
 /// Messages that a bot may post through webhooks beyond its limit as a user, because an outage raises many alerts at once.
 const BURST: Budget = Budget { name: "incoming_webhook", burst: 500, interval_ms: 1_000 };
 /// How long a resent alert continues after the parts that a failed attempt posted.
-const RESUME_WITHIN: Duration = Duration::from_secs(600);
+const RESUME_WINDOW: Duration = Duration::from_secs(600);
 const LOG_LINES: Budget = Budget { name: "incoming_webhook_log", burst: 20, interval_ms: 10_000 };
 
 pub async fn list(Service(bots): Service<Bots>) -> Result<Json<IncomingWebhooks>, Problem> {
@@ -88,7 +88,7 @@ async fn post(http: &Http, webhook: &IncomingWebhook, key: Key, body: axum::body
     let digest: [u8; 32] =
         Sha256::new_with_prefix(b"hubbub split alert").chain_update(webhook.id.as_bytes()).chain_update(texts.concat()).finalize().into();
     let failed: Option<(String, usize)> = match api.ephemeral.take(digest).await {
-        Ok(Taken::Yours(progress)) => serde_json::from_slice(&progress).ok(),
+        Ok(Taken::Consumed(progress)) => serde_json::from_slice(&progress).ok(),
         _ => None,
     };
     let (attempt, mut posted) = failed.unwrap_or_else(|| (uuid::Uuid::new_v4().to_string(), 0));
@@ -97,7 +97,7 @@ async fn post(http: &Http, webhook: &IncomingWebhook, key: Key, body: axum::body
     let result = post_parts(http, webhook, resumable, texts, &mut posted).await;
     if result.is_err() {
         let progress = serde_json::json!([attempt, posted]).to_string();
-        let _ = api.ephemeral.leave(digest, progress.into(), RESUME_WITHIN).await;
+        let _ = api.ephemeral.put_single_use(digest, progress.into(), RESUME_WINDOW).await;
     }
     result
 }

@@ -78,7 +78,7 @@ impl Account {
 }
 
 #[derive(Clone)]
-pub struct Bill {
+pub struct Charge {
     pub limits: WorkLimits,
     pub account: Arc<Account>,
     user: UserId,
@@ -93,7 +93,7 @@ struct Totals {
     paid_tokens: AtomicU64,
 }
 
-impl Bill {
+impl Charge {
     pub(super) fn new(limits: WorkLimits, user: UserId, budget: Budget) -> Self {
         Self { account: limits.account(user), limits, user, budget, totals: Arc::default() }
     }
@@ -131,7 +131,7 @@ impl Bill {
     }
 }
 
-impl Payer for Bill {
+impl Payer for Charge {
     /// Rounds down, because the request has paid one token to start.
     fn charge(&self, work: Duration) {
         let token_ms = TOKEN_MS[self.budget as usize];

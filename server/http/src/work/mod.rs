@@ -17,7 +17,7 @@ use schema::routes::{Rate, Route};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use self::account::{Account, Bill};
+use self::account::{Account, Charge};
 pub use self::turn::Turn;
 use crate::limits::{budget_of, scale_of};
 
@@ -104,7 +104,7 @@ impl WorkLimits {
 
     /// Waits until the request may start. Errors: the retry delay in milliseconds.
     pub async fn admit(&self, user: UserId, demand: Demand) -> Result<Turn, u32> {
-        let bill = Bill::new(self.clone(), user, demand.budget);
+        let bill = Charge::new(self.clone(), user, demand.budget);
         let _queued = bill.account.enqueue(QUEUED_MAX).ok_or(RETRY_MS)?;
         // The parts of a batch run in the batch's turn, and would deadlock behind the requests that wait for it.
         if let Some(batch) = Meter::current().payer() {
@@ -123,7 +123,7 @@ impl WorkLimits {
 
     /// Charges the user for the work of an open document.
     pub fn document_meter(&self, user: UserId) -> Meter {
-        Meter::new(Arc::new(Bill::new(self.clone(), user, Budget::Documents)))
+        Meter::new(Arc::new(Charge::new(self.clone(), user, Budget::Documents)))
     }
 
     fn account(&self, user: UserId) -> Arc<Account> {
@@ -150,7 +150,7 @@ impl WorkLimits {
 }
 
 /// The budget is checked after the wait for a slot, because the requests ahead are charged meanwhile.
-async fn wait(bill: &Bill, demand: Demand, arrived: Instant) -> Result<Option<OwnedSemaphorePermit>, u32> {
+async fn wait(bill: &Charge, demand: Demand, arrived: Instant) -> Result<Option<OwnedSemaphorePermit>, u32> {
     loop {
         let slots = if demand.takes_slot { take_slots(bill, arrived).await } else { None };
         let Err(delay_ms) = bill.try_start(demand.takes_token) else { return Ok(slots) };
@@ -163,7 +163,7 @@ async fn wait(bill: &Bill, demand: Demand, arrived: Instant) -> Result<Option<Ow
 }
 
 /// A costly user's request takes all slots, so that it runs alone.
-async fn take_slots(bill: &Bill, arrived: Instant) -> Option<OwnedSemaphorePermit> {
+async fn take_slots(bill: &Charge, arrived: Instant) -> Option<OwnedSemaphorePermit> {
     let slots = &bill.account.slots;
     if !bill.is_costly() {
         let slot = timeout_at(arrived + SLOT_WAIT_MAX, slots.clone().acquire_owned()).await;

@@ -45,8 +45,8 @@ pub fn as_line(trace: &MergedTrace) -> String {
 /// Summarises the outcome, as far as it is known.
 pub fn summary(trace: &MergedTrace) -> String {
     let answered = trace.legs.iter().rev().find_map(|entry| match &entry.step {
-        Step::Answered { refused: None } => Some(format!("acknowledged after {} ms", ms(entry.after_us))),
-        Step::Answered { refused: Some(code) } => Some(format!("refused after {} ms: {}", ms(entry.after_us), code.sentence())),
+        Step::Responded { refused: None } => Some(format!("acknowledged after {} ms", ms(entry.after_us))),
+        Step::Responded { refused: Some(code) } => Some(format!("refused after {} ms: {}", ms(entry.after_us), code.sentence())),
         _ => None,
     });
     let mut parts = vec![answered.unwrap_or_else(|| "not answered yet".into())];
@@ -74,23 +74,23 @@ pub fn summary(trace: &MergedTrace) -> String {
 pub fn describe_step(step: &Step) -> String {
     match step {
         Step::Received {} => "received from its sender".into(),
-        Step::Passed { to } => format!("forwarded to the room's owner, node {to}"),
-        Step::Taken { from } => format!("received from node {from}"),
+        Step::Forwarded { to } => format!("forwarded to the room's owner, node {to}"),
+        Step::ReceivedByOwner { from } => format!("received from node {from}"),
         Step::Admitted {} => "sequenced in the room".into(),
         Step::Appending { events: 1 } => "sent to the store".into(),
         Step::Appending { events } => format!("sent to the store in a batch with {} others", events - 1),
         Step::Durable {} => "durable".into(),
-        Step::Shown { nodes } if nodes.is_empty() => "broadcast locally".into(),
-        Step::Shown { nodes } => {
+        Step::Broadcast { nodes } if nodes.is_empty() => "broadcast locally".into(),
+        Step::Broadcast { nodes } => {
             let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
             format!("broadcast locally and to node {}", nodes.join(", "))
         }
-        Step::Answered { refused: None } => "acknowledged to its sender".into(),
-        Step::Answered { refused: Some(code) } => format!("refused: {}", code.sentence()),
-        Step::Written { lot: worker, connections, waiting: 0, .. } => {
+        Step::Responded { refused: None } => "acknowledged to its sender".into(),
+        Step::Responded { refused: Some(code) } => format!("refused: {}", code.sentence()),
+        Step::Written { worker, connections, waiting: 0, .. } => {
             format!("written to {connections} connections by I/O worker {worker}")
         }
-        Step::Written { lot: worker, connections, waiting, .. } => {
+        Step::Written { worker, connections, waiting, .. } => {
             format!("written to {connections} connections by I/O worker {worker}, still queued for {waiting}")
         }
         Step::Read { user } => format!("read by {user}"),
@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn summary_matches_the_steps() {
-        let steps = vec![(0, Step::Received {}), (1_250, Step::Answered { refused: None }), (1_300, written(3, 0)), (2_000, written(4, 1))];
+        let steps =
+            vec![(0, Step::Received {}), (1_250, Step::Responded { refused: None }), (1_300, written(3, 0)), (2_000, written(4, 1))];
         let text = as_text(&trace(steps));
         assert!(text.contains("    1.250 ms    1.250 ms      1  acknowledged to its sender"), "{text}");
         assert!(text.contains("    2.000 ms    0.700 ms"), "{text}");
@@ -132,7 +133,7 @@ mod tests {
     #[test]
     fn summary_reports_unanswered_and_refused_messages() {
         assert_eq!(summary(&trace(vec![(0, Step::Received {})])), "not answered yet");
-        let refused = summary(&trace(vec![(5, Step::Answered { refused: Some(ErrorCode::Busy) })]));
+        let refused = summary(&trace(vec![(5, Step::Responded { refused: Some(ErrorCode::Busy) })]));
         assert!(refused.starts_with("refused after 0.005 ms: "), "{refused}");
     }
 }

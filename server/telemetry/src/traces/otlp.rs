@@ -43,7 +43,7 @@ fn spans(node: u64, trace: &Trace) -> Vec<Value> {
             .with_steps(trace, &steps),
     ];
     let appended = time(&|step| matches!(step, Step::Appending { .. })).zip(time(&|step| *step == Step::Durable {}));
-    let delivered = time(&|step| matches!(step, Step::Shown { .. })).zip(time(&|step| matches!(step, Step::Written { .. })));
+    let delivered = time(&|step| matches!(step, Step::Broadcast { .. })).zip(time(&|step| matches!(step, Step::Written { .. })));
     for (name, kind, times) in [("append", CLIENT, appended), ("deliver", INTERNAL, delivered)] {
         if let Some((from, to)) = times {
             let span = Span { id: span_id(trace.cmid, node, name), parent: Some(id), name, kind, from, to };
@@ -69,7 +69,7 @@ impl Span {
             steps.iter().map(|entry| json!({ "timeUnixNano": nanos(entry.at_us), "name": describe_step(&entry.step) })).collect();
         let mut attributes = vec![text("hubbub.room", &trace.room.to_string()), text("hubbub.message", &trace.cmid.to_string())];
         attributes.extend(trace.seq.map(|seq| json!({ "key": "hubbub.seq", "value": { "intValue": seq.to_string() } })));
-        let refused = steps.iter().any(|entry| matches!(entry.step, Step::Answered { refused: Some(_) }));
+        let refused = steps.iter().any(|entry| matches!(entry.step, Step::Responded { refused: Some(_) }));
         json!({
             "traceId": format!("{:032x}", trace_id.as_u128()),
             "spanId": format!("{:016x}", self.id),
@@ -114,14 +114,14 @@ mod tests {
     fn spans_of_two_nodes_form_one_tree_under_the_caller() {
         let parent = Parent { trace: Uuid::from_u128(0xfeed), span: 0xbeef };
         let written = Step::Written { lot: 0, connections: 2, waiting: 0, users: Vec::new() };
-        let one = trace(Some(parent), &[(10, Step::Received {}), (11, Step::Passed { to: 2 }), (90, Step::Answered { refused: None })]);
+        let one = trace(Some(parent), &[(10, Step::Received {}), (11, Step::Forwarded { to: 2 }), (90, Step::Responded { refused: None })]);
         let two = trace(
             Some(parent),
             &[
-                (20, Step::Taken { from: 1 }),
+                (20, Step::ReceivedByOwner { from: 1 }),
                 (30, Step::Appending { events: 1 }),
                 (50, Step::Durable {}),
-                (51, Step::Shown { nodes: Vec::new() }),
+                (51, Step::Broadcast { nodes: Vec::new() }),
                 (60, written),
                 (900, Step::Read { user: UserId::default() }),
             ],

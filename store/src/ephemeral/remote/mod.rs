@@ -108,7 +108,7 @@ fn unexpected(response: &Value) -> Error {
 }
 
 impl Ephemeral for Redis {
-    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+    fn put_single_use(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             if value.len() > VALUE_BYTES_MAX {
                 return Err(too_large(VALUE_BYTES_MAX));
@@ -121,8 +121,8 @@ impl Ephemeral for Redis {
     fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>> {
         Box::pin(async move {
             match self.run(&self.take_ticket, self.key("left", key), &[""; 0]).await? {
-                Value::BulkString(value) => Ok(Taken::Yours(value.into())),
-                Value::Int(1) => Ok(Taken::Gone),
+                Value::BulkString(value) => Ok(Taken::Consumed(value.into())),
+                Value::Int(1) => Ok(Taken::AlreadyConsumed),
                 Value::Int(0) => Ok(Taken::Unknown),
                 other => Err(unexpected(&other)),
             }
@@ -133,11 +133,11 @@ impl Ephemeral for Redis {
         Box::pin(self.add_attempts(budget, key, 1))
     }
 
-    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+    fn refund(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.add_attempts(budget, key, -1).await.map(drop) })
     }
 
-    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+    fn cache_put(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             if value.len() > CACHED_BYTES_MAX {
                 return Err(too_large(CACHED_BYTES_MAX));
@@ -147,7 +147,7 @@ impl Ephemeral for Redis {
         })
     }
 
-    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
+    fn cache_get(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
         Box::pin(async move {
             match self.run(&self.cache_get, self.key("kept", key), &[""; 0]).await? {
                 Value::BulkString(value) => Ok(Some(value.into())),

@@ -23,7 +23,7 @@ pub struct Effects {
     /// By seq. Entries for events that are not lost have no meaning.
     pub bodies: BTreeMap<u64, EventBody>,
     /// Members according to history, whose removal an earlier repair may have replaced. Their rows must not be restored.
-    pub doubtful_members: Vec<UserId>,
+    pub uncertain_members: Vec<UserId>,
     /// The rows that show when the members last changed, but not how.
     pub member_changes: Vec<Row>,
     /// Some members count as removed only because their rows are absent.
@@ -110,7 +110,7 @@ impl Effects {
         for member in absent {
             match lost.range(member.seq + 1..=last_change).rfind(|seq| !self.bodies.contains_key(seq)) {
                 Some(seq) => _ = self.bodies.insert(*seq, change(member.user, None)),
-                None if scan.last_placeholder > member.seq => self.doubtful_members.push(member.user),
+                None if scan.last_placeholder > member.seq => self.uncertain_members.push(member.user),
                 None => {}
             }
         }

@@ -72,7 +72,7 @@ impl Repair<'_> {
         let replacements: Vec<Event> = scan.gaps.iter().flat_map(|gap| self.fill(gap, &copies.events, &effects.bodies)).collect();
         replacements.iter().for_each(|event| scan.add(event));
 
-        let mut rows = scan.state.rows_without(room.id, &effects.doubtful_members);
+        let mut rows = scan.state.rows_without(room.id, &effects.uncertain_members);
         let Position { seq: head, ordinal, at } = scan.last;
         rows.push(Write::put(&RoomHead { slot: room.slot, room: room.id, head, ordinal, at }, head));
         let outdated = room.outdated(rows).await?;
