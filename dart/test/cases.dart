@@ -7,10 +7,11 @@ import 'dart:convert';
 import 'package:hubbub/hubbub.dart';
 
 import 'fixture.dart';
+import 'state_cases.dart';
 
 Future<void> main(List<String> arguments) {
   final [name, url, ada, ben] = arguments;
-  return Fixture(Uri.parse(url), ada, ben).run(_cases[name]!);
+  return Fixture(Uri.parse(url), ada, ben).run(_cases[name] ?? stateCases[name]!);
 }
 
 final _cases = <String, Future<void> Function(Fixture)>{

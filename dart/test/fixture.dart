@@ -1,4 +1,4 @@
-// Users, stores, a faulty transport and assertions for the cases.
+// Users and a faulty transport for the cases.
 
 import 'dart:async';
 import 'dart:convert';
@@ -6,37 +6,11 @@ import 'dart:io';
 
 import 'package:hubbub/hubbub.dart';
 
+import 'support.dart';
+
+export 'support.dart';
+
 const password = 'canary-q7x dart';
-
-/// Compares the JSON forms.
-void expect(Object? actual, Object? expected) {
-  if (jsonEncode(actual) != jsonEncode(expected)) throw StateError('expected $expected, but got $actual');
-}
-
-/// The code of the [HubbubException] that [call] fails with, or the type of another error.
-Future<String> failureOf(Future<void> call) =>
-    call.then((_) => 'none', onError: (Object error) => error is HubbubException ? error.code : '${error.runtimeType}');
-
-Future<void> until(FutureOr<bool> Function() condition) async {
-  final clock = Stopwatch()..start();
-  while (!await condition()) {
-    if (clock.elapsed.inMinutes >= 1) throw TimeoutException('the condition never held');
-    await Future<void>.delayed(const Duration(milliseconds: 20));
-  }
-}
-
-extension Recording<T> on Stream<T> {
-  /// A list that grows with the stream.
-  List<T> record() {
-    final items = <T>[];
-    listen(items.add);
-    return items;
-  }
-}
-
-extension Texts on Iterable<RoomEvent> {
-  List<String> get texts => [for (final message in whereType<Message>()) message.text];
-}
 
 /// Two connected users and their direct room.
 final class Fixture {
@@ -52,23 +26,36 @@ final class Fixture {
   late final String room;
 
   /// Another client, by default for Ada.
-  HubbubClient client({Credentials? credentials, ValueStore? outbox, Positions? resumeFrom, Transport? transport}) {
+  HubbubClient client({
+    Credentials? credentials,
+    ValueStore? outbox,
+    CacheStore? cache,
+    Positions? resumeFrom,
+    Transport? transport,
+  }) {
     credentials ??= Credentials.password(adaName, password);
-    _clients.add(HubbubClient([url], credentials, outbox: outbox, resumeFrom: resumeFrom, transport: transport));
+    _clients.add(
+      HubbubClient([url], credentials, outbox: outbox, cache: cache, resumeFrom: resumeFrom, transport: transport),
+    );
     return _clients.last;
+  }
+
+  /// Calls the server API.
+  Future<void> backend(String method, String path, [Object? body]) async {
+    final response = await transport.real.send(
+      method,
+      url.resolve('/v1/server$path'),
+      headers: {'authorization': 'Bearer ${Platform.environment['API_KEY']}', 'content-type': 'application/json'},
+      body: body == null ? [] : utf8.encode(jsonEncode(body)),
+      abort: Completer<void>().future,
+    );
+    if (response.status ~/ 100 != 2) throw StateError('$method $path failed: ${utf8.decode(response.body)}');
   }
 
   /// A group of Ben's, whose viewers can post and react.
   Future<String> openRoom() async {
     final id = await ben.createGroup(name: 'Keynote');
-    final response = await transport.real.send(
-      'PUT',
-      url.resolve('/v1/server/rooms/$id/access'),
-      headers: {'authorization': 'Bearer ${Platform.environment['API_KEY']}', 'content-type': 'application/json'},
-      body: utf8.encode(jsonEncode({'viewers': 'anyone', 'post': true, 'react': true})),
-      abort: Completer<void>().future,
-    );
-    expect(response.status, 200);
+    await backend('PUT', '/rooms/$id/access', {'viewers': 'anyone', 'post': true, 'react': true});
     return id;
   }
 
@@ -92,25 +79,15 @@ final class Fixture {
   }
 }
 
-final class MemoryStore implements ValueStore {
-  MemoryStore([this.value]);
-
-  String? value;
-  bool isFull = false;
-
-  @override
-  Future<String?> read() async => value;
-
-  @override
-  Future<void> write(String? next) async => value = isFull ? throw StateError('the disk is full') : next;
-}
-
 final class FaultyTransport implements Transport {
   final real = IoTransport();
   final frames = <String>[];
   final methods = <String>[];
   final hosts = <String>[];
   bool isDeaf = false;
+
+  /// Returns what arrives in place of a frame from the server, or null to drop it.
+  String? Function(String frame) rewrite = (frame) => frame;
 
   /// HTTP requests to this host fail.
   String? deadHost;
@@ -168,7 +145,7 @@ final class _FaultySocket implements TransportSocket {
   final TransportSocket _real;
 
   @override
-  Stream<String> get messages => _real.messages.where((_) => !_faults.isDeaf);
+  Stream<String> get messages => _real.messages.expand((frame) => [if (!_faults.isDeaf) ?_faults.rewrite(frame)]);
 
   @override
   int? get closeCode => _real.closeCode;

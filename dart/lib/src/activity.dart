@@ -2,17 +2,19 @@
 
 import 'dart:async';
 
-import 'events.dart';
 import 'exception.dart';
 import 'scope.dart';
 import 'socket.dart';
 import 'wire.dart';
+
+const shownMax = 32;
 
 final class Activity {
   final _markers = <String, Json>{};
   final _delivered = <String, int>{};
   final _sinceTyping = Stopwatch()..start();
   List<String>? _shown;
+  List<String> _timelines = [];
   List<String> _watched = [];
   String? _typingIn;
   Timer? _receiptTimer;
@@ -45,7 +47,16 @@ final class Activity {
 
   void show(List<String> rooms) {
     _shown = rooms;
-    _socket?.send('show', {'rooms': rooms});
+    _socket?.send('show', {
+      'rooms': {...rooms, ..._timelines.reversed}.take(shownMax).toList(),
+    });
+  }
+
+  /// The rooms whose timelines have a listener count as shown too.
+  void showTimelines(List<String> rooms) {
+    if (rooms.join() == _timelines.join()) return;
+    _timelines = rooms;
+    show(_shown ?? []);
   }
 
   void watch(List<String> users) {
@@ -79,8 +90,8 @@ final class Activity {
   }
 
   /// The protocol allows one receipt per second and room.
-  void delivered(Message message) {
-    _delivered[message.room] = message.seq;
+  void delivered(String room, int seq) {
+    if (seq > (_delivered[room] ?? 0)) _delivered[room] = seq;
     if (_socket != null && _receiptTimer?.isActive != true) {
       _receiptTimer = Timer(const Duration(seconds: 1), sendReceipts);
     }

@@ -3,6 +3,7 @@
 import 'dart:async';
 import 'dart:convert';
 
+import 'activity.dart';
 import 'addresses.dart';
 import 'attention.dart';
 import 'authenticator.dart';
@@ -18,6 +19,8 @@ import 'notices.dart';
 import 'platform/io.dart' if (dart.library.js_interop) 'platform/web.dart' show openTransport;
 import 'scope.dart';
 import 'session.dart';
+import 'state/cache.dart';
+import 'state/values.dart';
 import 'subscriptions.dart';
 import 'transport.dart';
 import 'upload.dart';
@@ -30,12 +33,14 @@ import 'wire.dart';
 class HubbubClient {
   /// Starts to connect to one of [urls], the HTTP base URLs of the nodes.
   ///
-  /// [outbox] keeps unconfirmed sends for this user's next client. [resumeFrom] is an earlier client's [positions];
-  /// without it, [events] starts at the first connection. The client never closes a [transport] that is passed in.
+  /// For this user's next client, [outbox] keeps unconfirmed sends, and [cache] keeps [rooms] and recent timelines.
+  /// [resumeFrom] is an earlier client's [positions]; without it, [events] starts at the first connection. The client
+  /// never closes a [transport] that is passed in.
   HubbubClient(
     Iterable<Uri> urls,
     Credentials credentials, {
     ValueStore? outbox,
+    CacheStore? cache,
     Positions? resumeFrom,
     Transport? transport,
   }) : _addresses = Addresses(urls) {
@@ -50,6 +55,8 @@ class HubbubClient {
       _scope,
       isAnonymous ? null : resumeFrom,
       outbox,
+      get: (path, query) async => (await _authenticator.send(Request('GET', path, query: query))).json,
+      cache: isAnonymous ? null : cache,
       isAnonymous: isAnonymous,
       tokenProvider: credentials is TokenCredentials ? credentials.provider : null,
     );
@@ -71,6 +78,30 @@ class HubbubClient {
     _requireUser();
     return _scope.wait(_session.firstUser.future);
   }
+
+  /// The user's conversations, with previews and unread counts.
+  ///
+  /// Each of any number of listeners gets the current value first. The stream ends after [close]. If the client stops
+  /// by itself, the last value is empty and has the error.
+  Stream<RoomList> get rooms {
+    _requireUser();
+    return _session.chat.list.values.stream;
+  }
+
+  /// Adds the next page to [rooms]. A failure sets [RoomList.error].
+  Future<void> loadMoreRooms() => _session.chat.list.loadMore();
+
+  /// The messages, receipts and typing of one of the user's rooms, on a stream like [rooms].
+  ///
+  /// Every call for a room returns the same object. While it has a listener, the room counts as shown: see [show].
+  Stream<Timeline> timeline(String room) {
+    _requireUser();
+    return _session.chat.timelines.streamOf(checkedId(room));
+  }
+
+  /// Adds a page of older messages to the room's [timeline]. A failure sets [Timeline.error].
+  Future<void> loadOlder(String room) async =>
+      _session.chat.timelines[checkedId(room)]?.loadOlder((query) => _request('messages', query));
 
   /// The new events of the user's rooms and of subscribed rooms: each once, and in order within its room.
   ///
@@ -96,7 +127,10 @@ class HubbubClient {
   Future<List<PendingSend>> pending() => _session.outbox.pending();
 
   /// Removes a [pending] send, which then fails with `withdrawn`. Returns false if it may have reached the server.
-  Future<bool> withdraw(String cmid) => _session.outbox.withdraw(cmid);
+  ///
+  /// It also removes a refused message from its [timeline].
+  Future<bool> withdraw(String cmid) async =>
+      _session.chat.timelines.unconfirmed.discard(cmid) || await _session.outbox.withdraw(cmid);
 
   /// Posts Markdown [text], and returns its `seq` once the server has stored it.
   ///
@@ -166,7 +200,10 @@ class HubbubClient {
   Future<void> markRead(RoomEvent event) async {
     _requireUser();
     final marker = {'room': event.room, 'seq': event.seq, 'ordinal': event.ordinal};
+    _session.chat.list.read(event.room, marker);
     await _request('read', marker);
+    // The list may have been fetched in between.
+    _session.chat.list.read(event.room, marker);
     _session.activity.markedRead(marker);
   }
 
@@ -184,7 +221,7 @@ class HubbubClient {
   }
 
   /// Names up to 32 rooms on the screen. From then on, typing and online counts arrive only for those.
-  void show(Iterable<String> rooms) => _session.activity.show(_ids(rooms, 32, 'rooms'));
+  void show(Iterable<String> rooms) => _session.activity.show(_ids(rooms, shownMax, 'rooms'));
 
   /// Replaces the list of up to 200 users whose [Presence] arrives in [notices].
   void watch(Iterable<String> users) => _session.activity.watch(_ids(users, 200, 'users'));
@@ -305,8 +342,8 @@ class HubbubClient {
 
   /// Closes the socket until [resume]. Calls that need it wait, and REST calls still work.
   ///
-  /// If sends are [pending], the client first waits up to 5 s for the server to confirm them.
-  Future<void> pause() => _connection.pause();
+  /// If sends are [pending], the client first waits up to 5 s for the server to confirm them. It then saves the cache.
+  Future<void> pause() => _connection.pause().then((_) => _session.chat.flush());
 
   /// Ends a [pause]. The client then delivers what it has missed, and sends what is pending.
   void resume() => _connection.resume();
@@ -326,8 +363,10 @@ class HubbubClient {
       if (!wasPaused) resume();
       rethrow;
     }
-    await close();
+    await (_closing ??= _close(erases: true));
+    // These repeat what failed or was skipped while the client closed, and report a failure.
     await _session.outbox.discard();
+    await _session.chat.erase();
   }
 
   /// Disconnects permanently, and waits for the stores. Unfinished calls fail with `closed`. The login stays valid.
@@ -337,14 +376,16 @@ class HubbubClient {
     try {
       await _connection.run();
     } on HubbubException catch (error) {
-      await (_closing ??= _close(failure: error));
+      await (_closing ??= _close(failure: error, erases: true));
     }
   }
 
-  Future<void> _close({HubbubException? failure}) async {
+  Future<void> _close({HubbubException? failure, bool erases = false}) async {
     _scope.end(failure ?? clientClosed);
     _connection.close();
     await _session.outbox.close(failure ?? clientClosed);
+    if (erases) await _session.chat.erase(failure).onError<HubbubException>((_, _) {});
+    await _session.chat.close();
     await _authenticator.settled;
     _ownTransport?.close();
     _session.close(failure);

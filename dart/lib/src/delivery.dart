@@ -118,7 +118,7 @@ final class Delivery {
   int _eventCount = 0;
 
   /// Halves when a connection ends during a fetch, in case the page was too large for the network. Each page doubles it.
-  int _pageLimit = pageSize;
+  int pageLimit = pageSize;
 
   /// The rooms whose position may have changed since [takePositionChanges].
   final _moved = <String>{};
@@ -126,7 +126,7 @@ final class Delivery {
   /// Rises with every new event and with every step of a search.
   int progress = 0;
 
-  int get fetchesMax => _pageLimit == pageSize ? 4 : 1;
+  int get fetchesMax => pageLimit == pageSize ? 4 : 1;
 
   Positions? get positions => _installation == null ? null : Positions(_installation!, _delivered(_rooms.values));
 
@@ -278,7 +278,7 @@ final class Delivery {
         request: {
           'room': room.id,
           if (search == null) 'after': room.cursor else 'before': ?search.before,
-          'limit': _pageLimit,
+          'limit': pageLimit,
         },
       );
     }
@@ -288,7 +288,7 @@ final class Delivery {
   void fetched(Fetch fetch, Json page) {
     final (:room, :search, :request) = fetch;
     final events = page.list<Json>('events').map(RoomEvent.fromJson).toList();
-    _pageLimit = min(pageSize, _pageLimit * 2);
+    pageLimit = min(pageSize, pageLimit * 2);
     _moved.add(room.id);
     if (search != null && events.isNotEmpty) progress++;
     if (search == null && page.get<int>('to') >= page.head) room.isBehind = false;
@@ -308,7 +308,7 @@ final class Delivery {
   }
 
   void disconnected() {
-    if (_rooms.values.any((room) => room.isBusy)) _pageLimit = max(1, _pageLimit ~/ 2);
+    if (_rooms.values.any((room) => room.isBusy)) pageLimit = max(1, pageLimit ~/ 2);
     _due.clear();
     for (final room in _rooms.values) {
       room

@@ -39,6 +39,7 @@ final class MessageLog {
 
   /// A message after a hole is left out, but a change applies at once.
   void add(Json event) {
+    if (event.seq <= through) return;
     if (event.seq == through + 1) through++;
     _apply(event);
   }

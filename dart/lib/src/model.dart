@@ -63,7 +63,8 @@ final class Attachment {
 typedef InboxPage = ({List<InboxRoom> rooms, String? cursor});
 
 /// A room as a conversation list shows it.
-final class InboxRoom {
+class InboxRoom {
+  /// Reads a room of `GET /v1/inbox`.
   InboxRoom.fromJson(Map<String, Object?> json)
     : id = json.room,
       kind = json.get('kind'),
@@ -71,13 +72,16 @@ final class InboxRoom {
       at = json.time('at'),
       unread = json.get('unread'),
       members = json.get('members'),
-      participants = {for (final user in json.list<Json>('participants')) user.get('user'): user.get('display')},
+      participants = Map.unmodifiable({
+        for (final user in json.list<Json>('participants')) user.get<String>('user'): user.get<String>('display'),
+      }),
       lastMessage = switch (json['last_message']) {
         final Json last => (seq: last.seq, at: last.time('at'), user: last.get('user'), text: last.get('text')),
         _ => null,
       },
+      lastAuthor = json.get<Json?>('last_message')?.get<Json?>('author')?.get('display'),
       externalId = json.get('external_id'),
-      custom = json.get('custom');
+      custom = frozen(json.get('custom'));
 
   final String id;
 
@@ -95,6 +99,9 @@ final class InboxRoom {
   /// The display names of up to 10 members, by user ID.
   final Map<String, String> participants;
   final ({int seq, DateTime at, String user, String text})? lastMessage;
+
+  /// The display name of the author of [lastMessage].
+  final String? lastAuthor;
   final String? externalId;
   final Map<String, Object?>? custom;
 }

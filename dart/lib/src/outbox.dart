@@ -44,11 +44,14 @@ final class _Send {
 
   int get size => utf8.encode(jsonEncode(content)).length;
 
+  PendingSend get pending =>
+      (room: room, cmid: cmid, type: type, content: Json.unmodifiable(content), seq: result.future);
+
   Json toJson() => {'room': room, 'cmid': cmid, 'type': type, 'content': content, 'user': ?user, 'after': ?after};
 }
 
 final class Outbox {
-  Outbox(this._store, this._scope, this._headOf, this._onRetry) {
+  Outbox(this._store, this._scope, this._headOf, this._onRetry, this._onQueued) {
     background(_saved = _loaded);
   }
 
@@ -56,6 +59,7 @@ final class Outbox {
   final Scope _scope;
   final int? Function(String room) _headOf;
   final void Function(HubbubException) _onRetry;
+  final void Function(PendingSend, {required bool isStored}) _onQueued;
   final _sends = <_Send>[];
 
   /// The rooms whose oldest send is in flight or backing off.
@@ -78,10 +82,7 @@ final class Outbox {
 
   Future<List<PendingSend>> pending() async {
     await _loaded;
-    return [
-      for (final _Send(:room, :cmid, :type, :content, :result) in _sends)
-        (room: room, cmid: cmid, type: type, content: Json.unmodifiable(content), seq: result.future),
-    ];
+    return [for (final send in _sends) send.pending];
   }
 
   Future<int> add(String room, String type, Json content) {
@@ -91,6 +92,7 @@ final class Outbox {
     );
     if (send.size > _contentBytesMax) throw const HubbubException('too_long', 'the message is too large');
     _sends.add(send);
+    _onQueued(send.pending, isStored: false);
     _save();
     pump();
     return send.result.future;
@@ -219,6 +221,9 @@ final class Outbox {
       () async => decode(await _store?.read() ?? '{}').list<Json>('sends').map(_Send.new).toList(),
     );
     _sends.insertAll(0, stored);
+    for (final send in stored.reversed) {
+      _onQueued(send.pending, isStored: true);
+    }
     _isLoaded = true;
     _claim();
   }

@@ -14,6 +14,9 @@ import 'pin_lists.dart';
 import 'renewal.dart';
 import 'scope.dart';
 import 'socket.dart';
+import 'state/cache.dart';
+import 'state/chat_state.dart';
+import 'state/sources.dart';
 import 'subscriptions.dart';
 import 'wire.dart';
 
@@ -21,9 +24,18 @@ import 'wire.dart';
 const _joinMargin = Duration(minutes: 1);
 
 final class Session {
-  Session(this._scope, Positions? saved, ValueStore? store, {required this.isAnonymous, this.tokenProvider}) {
+  Session(
+    this._scope,
+    Positions? saved,
+    ValueStore? store, {
+    required Get get,
+    required CacheStore? cache,
+    required this.isAnonymous,
+    this.tokenProvider,
+  }) {
     delivery = Delivery(saved, _reset);
-    outbox = Outbox(store, _scope, _headForSend, retrying);
+    chat = ChatState(delivery, activity, get, cache, retrying);
+    outbox = Outbox(store, _scope, _headForSend, retrying, chat.timelines.unconfirmed.add);
     subscriptions = Subscriptions(
       delivery,
       _report,
@@ -39,6 +51,7 @@ final class Session {
   final bool isAnonymous;
   final TokenProvider? tokenProvider;
   late final Delivery delivery;
+  late final ChatState chat;
   late final Outbox outbox;
   late final Subscriptions subscriptions;
   final activity = Activity();
@@ -130,6 +143,7 @@ final class Session {
           retryAfter: body.milliseconds('delay_ms'),
         );
     }
+    chat.receive(socket, type, body);
     readNotices(type, body, _user).forEach(_report);
     _pump();
   }
@@ -150,6 +164,7 @@ final class Session {
     delivery.disconnected();
     outbox.disconnected();
     activity.disconnected();
+    chat.disconnected();
   }
 
   /// Ends the streams. It must not be called from within the listener of [events].
@@ -228,7 +243,8 @@ final class Session {
       _startFetches();
       while (delivery.queue.isNotEmpty && events.hasListener && !events.isPaused && !_scope.hasEnded) {
         final event = delivery.take();
-        if (event is Message && event.user != _user && delivery.isMember(event.room)) activity.delivered(event);
+        final isReceived = event is Message && event.user != _user && delivery.isMember(event.room);
+        if (isReceived) activity.delivered(event.room, event.seq);
         events.add(event);
         _startFetches();
       }

@@ -8,12 +8,12 @@ import { beforeAll, expect, test } from 'vitest';
 import { WAIT_MS } from '../../deadlines';
 import { Backend } from '../src/backend';
 import { MobilePush } from '../src/mobile-push';
-import { run } from './packages/cache';
+import { REPOSITORY, run } from './packages/cache';
 import { DART, DART_PACKAGE, installDart } from './packages/dart';
 
 const read = (name: string): string => readFileSync(join(DART_PACKAGE, 'test', name), 'utf8');
 const hash = hashSync(/^const password = '(.+)'/m.exec(read('fixture.dart'))![1]!, 4);
-const cases = Array.from(read('cases.dart').matchAll(/^ {2}'(.+)':/gm), (match) => match[1]!);
+const cases = Array.from((read('cases.dart') + read('state_cases.dart')).matchAll(/^ {2}'(.+)':/gm), (match) => match[1]!);
 let backend: Backend;
 let compiled: string;
 
@@ -22,6 +22,11 @@ beforeAll(async () => {
   const push = new MobilePush();
   backend = await Backend.start({ ...(await push.start()), HUBBUB_LIMITS_MESSAGE_BYTES_MAX: '32768', HUBBUB_AUTH_CONTACTS: 'all' });
   return () => backend.stop().then(() => push.stop());
+});
+
+test("the state follows the TypeScript SDK's vectors", async () => {
+  const args = [DART[1], 'run', join(compiled, 'vectors.dill'), join(REPOSITORY, 'web/sdk/test/state-vectors.json')];
+  await expect(run(DART[0], args)).resolves.toBe('');
 });
 
 test.for(cases)('%s', async (name) => {

@@ -1,9 +1,9 @@
-// Runs the Dart guide's program against a cluster that loses a node.
+// Runs the Dart guide's program against a cluster that loses a node, and again after changes that it has missed.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -17,9 +17,9 @@ import { REPOSITORY, run } from './packages/cache';
 import { createDartProject, DART, DART_PACKAGE } from './packages/dart';
 
 interface Chat {
-  user: User;
   input: Writable;
-  lines: string[];
+  /** What the program has drawn, oldest first. Each screen starts with its status line. */
+  screens: string[][];
   exited: Promise<unknown[]>;
 }
 
@@ -45,18 +45,31 @@ async function gitUrl(): Promise<string> {
   return pathToFileURL(cwd).href;
 }
 
-/** Runs the guide's program in a project whose pubspec is the guide's one with `placeholder`. */
-async function startChat(placeholder: string, source: string, user: User, args: string[]): Promise<Chat> {
-  const cwd = await temporaryDirectory();
+/** A project with the guide's program, whose pubspec is the guide's one with `placeholder`. */
+async function install(placeholder: string, source: string): Promise<string> {
+  const project = await temporaryDirectory();
   const dependencies = captures(guide, /```yaml\n(.*?)```/gs).find((block) => block.includes(placeholder))!;
-  await createDartProject(cwd, dependencies.replace(placeholder, JSON.stringify(source)));
-  await writeFile(join(cwd, 'chat.dart'), program);
+  await createDartProject(project, dependencies.replace(placeholder, JSON.stringify(source)));
+  await writeFile(join(project, 'chat.dart'), program);
+  return project;
+}
+
+function startChat(cwd: string, user: User, args: string[]): Chat {
   const env = { ...process.env, HUBBUB_PASSWORD: user.password, PUB_CACHE: join(cwd, '.pub-cache'), no_proxy: '127.0.0.1' };
   const child = spawn(DART[0], [DART[1], 'run', 'chat.dart', user.name, ...args], { cwd, env, stdio: ['pipe', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill());
-  const lines: string[] = [];
-  createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
-  return { user, input: child.stdin, lines, exited: once(child, 'close') };
+  const screens: string[][] = [];
+  createInterface({ input: child.stdout }).on('line', (line) =>
+    line.startsWith('---') ? screens.push([line]) : screens.at(-1)!.push(line),
+  );
+  return { input: child.stdin, screens, exited: once(child, 'close') };
+}
+
+const shows = ({ screens }: Chat, screen: string[]): Promise<void> => expect.poll(() => screens.at(-1)).toEqual(screen);
+
+async function quit({ input, exited }: Chat): Promise<void> {
+  input.end();
+  expect(await exited).toEqual([0, null]);
 }
 
 test("the guide starts with the package's example", () => {
@@ -69,7 +82,7 @@ test("the package has the server's version", () => {
   );
 });
 
-test("two users chat through a kill with the guide's program, installed from a path and from git", async () => {
+test("two users chat through a kill with the guide's program, from a path and from git, and reopen it offline", async () => {
   const cluster = await Cluster.start();
   onTestFinished(() => cluster.stop());
   // Injects no faults here; it shows which nodes hold the sockets.
@@ -77,29 +90,48 @@ test("two users chat through a kill with the guide's program, installed from a p
   onTestFinished(() => proxy.stop());
   const [ada, ben] = await Promise.all([cluster.user(), cluster.user()]);
   const room = await cluster.room(ada, [ben]);
-  const start = await cluster.post(room, ada, 'first');
-  const chats = [
-    await startChat('../hubbub/dart', DART_PACKAGE, ada, [room, ...proxy.urls]),
-    await startChat('https://git.example.org/hubbub.git', await gitUrl(), ben, [room, ...proxy.urls]),
-  ];
-  for (const { lines } of chats) await expect.poll(() => lines).toEqual(['earlier: first']);
+  await cluster.post(room, ada, 'first');
+  const users = [ada, ben];
+  const projects = [await install('../hubbub/dart', DART_PACKAGE), await install('https://git.example.org/hubbub.git', await gitUrl())];
+  const chats = users.map((user, index) => startChat(projects[index]!, user, [room, ...proxy.urls]));
+  for (const chat of chats) await shows(chat, ['--- live', `${ada.name}: first`]);
 
   const type = (from: number, to: number): void => {
-    for (const { user, input } of chats) input.write(`${texts(user.name, MESSAGES).slice(from, to).join('\n')}\n`);
+    users.forEach(({ name }, index) => chats[index]!.input.write(`${texts(name, MESSAGES).slice(from, to).join('\n')}\n`));
   };
   // The server would refuse a blank line.
   chats[0]!.input.write('\n');
   type(0, MESSAGES - 5);
-  await expect.poll(() => chats[0]!.lines.length, { interval: 1 }).toBeGreaterThan(5);
+  await expect.poll(() => chats[0]!.screens.length, { interval: 1 }).toBeGreaterThan(8);
   await cluster.kill(proxy.sockets.find(({ open }) => open)!.node);
   type(MESSAGES - 5, MESSAGES);
-  for (const { lines } of chats) await expect.poll(() => lines.length).toBeGreaterThan(2 * MESSAGES);
+  await expect.poll(async () => (await cluster.messages(room)).length).toBe(1 + 2 * MESSAGES);
 
-  const stored = await cluster.messages(room, start);
-  for (const { user, input, lines, exited } of chats) {
-    input.end();
-    expect(await exited).toEqual([0, null]);
-    expect(lines.slice(1)).toEqual(stored.map((message) => `${message.user === user.id ? 'me' : 'them'}: ${message.text}`));
-    expect(stored.filter((message) => message.user === user.id).map(({ text }) => text)).toEqual(texts(user.name, MESSAGES));
+  const stored = await cluster.messages(room);
+  const lines = stored.map(({ user, text }) => `${users.find(({ id }) => id === user)!.name}: ${text}`);
+  for (const chat of chats) await shows(chat, ['--- live', ...lines]);
+  await Promise.all(chats.map(quit));
+  for (const { id, name } of users) {
+    expect(stored.slice(1).flatMap(({ user, text }) => (user === id ? text : []))).toEqual(texts(name, MESSAGES));
   }
+
+  // Ben's program, which is closed meanwhile, first shows what it has saved.
+  const reopen = (urls: string[]): Chat => startChat(projects[1]!, ben, [room, ...urls]);
+  await cluster.request('PATCH', `/v1/server/rooms/${room}/messages/${stored[0]!.seq}`, { text: 'changed' });
+  await cluster.request('DELETE', `/v1/server/rooms/${room}/messages/${stored[1]!.seq}`);
+  const unreachable = await FaultProxy.start(cluster.urls);
+  await unreachable.stop();
+  const offline = reopen(unreachable.urls);
+  await shows(offline, ['--- loading', ...lines]);
+  await quit(offline);
+
+  const online = reopen(proxy.urls);
+  await shows(online, ['--- live', `${ada.name}: changed (edited)`, ...lines.slice(2)]);
+  await quit(online);
+
+  await cluster.setRole(room, ben, null);
+  const removed = reopen(proxy.urls);
+  await shows(removed, ['--- not_found']);
+  await quit(removed);
+  expect(await readdir(join(projects[1]!, `chat-${ben.name}`))).toEqual(['index.hubbub']);
 });

@@ -3,6 +3,7 @@
 import '../transport.dart';
 import 'io_transport.dart';
 
+export 'files.dart';
 export 'io_transport.dart';
 
 OwnedTransport openTransport() {

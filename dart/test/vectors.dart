@@ -1,0 +1,110 @@
+// Runs the TypeScript SDK's vectors for timelines and rows, which web/sdk/test/state-vectors.test.ts describes.
+
+import 'dart:async';
+import 'dart:convert';
+import 'dart:io';
+import 'dart:math';
+
+import 'package:hubbub/hubbub.dart';
+import 'package:hubbub/src/message_log.dart';
+import 'package:hubbub/src/state/room_row.dart';
+import 'package:hubbub/src/state/sorted_rooms.dart';
+import 'package:hubbub/src/state/unconfirmed.dart';
+import 'package:hubbub/src/wire.dart';
+
+import 'support.dart';
+
+void main(List<String> arguments) {
+  final vectors = decode(File(arguments.single).readAsStringSync());
+  for (final vector in vectors.list<Json>('timelines')) {
+    final log = _logOf(vector);
+    final restored = MessageLog(decode(jsonEncode(log.toJson(200))));
+    for (final each in [log, restored]) {
+      expect([vector['name'], _listed(each, vector.list('pending'))], [vector['name'], vector['expected']]);
+    }
+  }
+  for (final vector in vectors.list<Json>('rows')) {
+    expect([vector['name'], _rowAfter(vectors.get('row'), vector.list('steps'))], [vector['name'], vector['expected']]);
+  }
+  _checkOrder(vectors.get('row'));
+}
+
+Json _append(Map<int, Json> events, Json draft) {
+  final seq = draft.get<int?>('seq') ?? events.length + 1;
+  final event = events[seq] = {'room': 'room', 'seq': seq, 'ordinal': 0, 'at': seq, 'cmid': 'cmid-$seq', ...draft};
+  return event..['ordinal'] = events.values.map(RoomEvent.fromJson).whereType<Message>().length;
+}
+
+MessageLog _logOf(Json vector) {
+  final all = <int, Json>{};
+  for (final draft in vector.list<Json>('journal')) {
+    _append(all, draft);
+  }
+  Json page(Json step) => {
+    ...step,
+    'events': [for (var seq = step.get<int>('from'); seq <= step.get<int>('to'); seq++) all[seq]],
+    'marks': [for (final seq in step.list<int>('marks')) all[seq]],
+  };
+  final [first, ...steps] = vector.list<Object>('steps');
+  final log = MessageLog(page(first as Json));
+  for (final step in steps) {
+    step is Json ? log.addOlder(page(step)) : log.add(all[step]!);
+  }
+  return log;
+}
+
+List<Json> _listed(MessageLog log, List<Json> pending) {
+  final unconfirmed = Unconfirmed((_) => log.through, (_) {});
+  for (final request in pending) {
+    final MapEntry(key: type, value: content) = request.get<Json>('act').entries.single;
+    final cmid = request.get<String?>('cmid') ?? newId();
+    final send = (room: 'room', cmid: cmid, type: type, content: content as Json, seq: Completer<int>().future);
+    unconfirmed.add(send, isStored: false);
+  }
+  return [
+    for (final message in log.withChanges(unconfirmed.changes('room', 'me')))
+      {
+        'seq': message.seq,
+        'text': message.text,
+        'custom': ?message.custom,
+        if (message.edited) 'edited': true,
+        if (message.pinned) 'pinned': true,
+        'reactions': ?message.toJson()['reactions'],
+      },
+    for (final post in unconfirmed.posts('room', 'me', log)) {'seq': null, 'text': post.text},
+  ];
+}
+
+Json? _rowAfter(Json start, List<Json> steps) {
+  final all = <int, Json>{};
+  _append(all, {
+    'user': 'ben',
+    'body': {
+      'message': {'text': 'first'},
+    },
+  });
+  RoomRow? row = RoomRow(start);
+  for (final step in steps) {
+    row = step['read'] == null ? row?.afterEvent(_append(all, step), 'me') : row?.afterRead(all[step['read']]!);
+  }
+  return row == null ? null : {'preview': row.value.lastMessage?.text, 'unread': row.value.unread};
+}
+
+/// After random moves and removals, the list equals a sorted one, and so does each earlier version.
+void _checkOrder(Json row) {
+  final random = Random(1);
+  final rooms = <String, InboxRoom>{};
+  final versions = <SortedRooms, List<InboxRoom>>{};
+  var sorted = SortedRooms();
+  for (var step = 0; step < 500; step++) {
+    final id = '${random.nextInt(60)}';
+    if (rooms.remove(id) case final previous?) sorted = sorted.excluding(previous);
+    final room = InboxRoom.fromJson({...row, 'room': id, 'at': random.nextInt(30)});
+    if (step % 5 > 0) sorted = sorted.including(rooms[id] = room);
+    versions[sorted] = rooms.values.toList()
+      ..sort((a, b) => a.at == b.at ? b.id.compareTo(a.id) : b.at.compareTo(a.at));
+  }
+  versions.forEach(
+    (actual, expected) => expect(actual.map((room) => room.id).join(' '), expected.map((room) => room.id).join(' ')),
+  );
+}
