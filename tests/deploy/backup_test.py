@@ -122,6 +122,17 @@ class Systemd(WithServers):
         self.serve(**remote)
         self.assertIn("ada", self.hubbub("user", "list"))
 
+    def test_a_running_store_process_adds_an_erasure_to_the_ledger_beside_its_backup(self) -> None:
+        _, remote = self.start_store()
+        self.serve(**remote)
+        for name in ("ada", "grace"):
+            self.hubbub("user", "add", name)
+        (self.home / "backups").mkdir()
+        self.hubbub("backup", f"{self.home}/backups/monday", HUBBUB_NODE_DATA_DIR=f"{self.home}/hubbub-store")
+        self.hubbub("user", "delete", "grace", "--yes")
+        ledger = self.home / "backups/erasures.jsonl"
+        eventually(lambda: self.assertEqual(len(ledger.read_text().splitlines()), 1))
+
 
 class Compose(WithServers):
     def script(self, name: str, *arguments: str, **variables: str) -> int:
