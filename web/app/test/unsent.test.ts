@@ -1,10 +1,8 @@
-// Which unsent messages the open room shows, and what returns to the composer.
+// Which unsent messages the open room shows, and which one Arrow up edits.
 
 import { uuidv7, type Act, type Entry, type Event, type RoomLog } from '@hubbub/sdk';
-import { expect, test, vi } from 'vitest';
-import type { Engine } from '../src/model/engine';
-import { useThreads } from '../src/model/threads';
-import { isSuperseded, revise } from '../src/room/revise';
+import { expect, test } from 'vitest';
+import { isSuperseded } from '../src/model/overlay';
 import { isShownIn, unsentMessages } from '../src/unsent/messages';
 
 const refused = (act: Act): Entry => ({ cmid: 'b', room: 'room', act, at: 0, after: 0, state: 'failed' });
@@ -21,8 +19,8 @@ test.each([
   ['an edit in a closed thread', { edit: { target: 2, text: 'a' } }, Infinity, null, false],
   ['an edit in the open thread', { edit: { target: 2, text: 'a' } }, Infinity, 1, true],
 ])('whether the room shows the refusal of %s', (_, act, to, openRoot, isShown) => {
-  const [message] = unsentMessages([refused(act)], []);
-  expect(isShownIn(message!, { log, range: { from: 1, to }, openRoot, hasComposer: true })).toBe(isShown);
+  const [message] = unsentMessages([refused(act)]);
+  expect(isShownIn(message!, { log, range: { from: 1, to }, openRoot })).toBe(isShown);
 });
 
 test('only a refused message is superseded, and only by a later one', () => {
@@ -36,11 +34,4 @@ test('a message that was posted with an idempotency key is compared by its time'
   const entry = { ...refused({ post: { text: 'a' } }), cmid: uuidv7(2_000) };
   const cmid = 'ffffffff-ffff-8fff-bfff-ffffffffffff';
   expect([1_000, 3_000].map((at) => isSuperseded(entry, { cmid, at } as Event))).toEqual([false, true]);
-});
-
-test("a revised reply hands its quote and broadcast option to the thread's panel", async () => {
-  const post = { text: 'a', reply: 2, thread: { root: 1, broadcast: true } };
-  const engine = { withdraw: async () => true, drafts: { restore: vi.fn() } };
-  await revise(engine as unknown as Engine, refused({ post }));
-  expect(useThreads.getState().revised).toEqual({ 'room/1': post });
 });

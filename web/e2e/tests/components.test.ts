@@ -351,16 +351,16 @@ test('a queued message is corrected or discarded, and the inbox reports a refusa
   const setDown = await withOutages(chat);
   await setDown(true);
   await page.getByText('Connecting…').first().waitFor();
-  for (const [text, action] of [
-    ['Wrong room', 'Discard'],
-    ['Helo', 'Edit'],
-  ] as const) {
-    await chat.post(text);
-    await chat.rows.getByRole('button', { name: action }).click();
-    await eventually(() => chat.texts()).toEqual([]);
-  }
-  await eventually(() => composer.inputValue()).toBe('Helo');
-  await chat.post('Hello');
+  await chat.post('Wrong room');
+  await chat.button('Discard').click();
+  await eventually(() => chat.texts()).toEqual([]);
+  await chat.post('Helo');
+  await composer.fill('A draft');
+  await chat.button('Edit').click();
+  await page.getByRole('textbox', { name: 'Edit message' }).fill('Hello');
+  await chat.button('Save').click();
+  await eventually(() => chat.texts()).toEqual(['Hello']);
+  expect(await composer.inputValue()).toBe('A draft');
   await page.locator(`[data-room="${other}"] button`).click();
   await backend.server.changeMembers(room, { remove: [ada] });
   await setDown(false);
@@ -372,6 +372,29 @@ test('a queued message is corrected or discarded, and the inbox reports a refusa
   await chat.button('Discard').click();
   await eventually(() => storedRows(chat.tab, 'hubbub-chat', 'outbox')).toBe('[]');
   expect(await backend.texts(room)).toEqual([]);
+  await chat.tab.close();
+});
+
+test('a message with a file is queued offline, and keeps its place over a reload', async () => {
+  const { room, chat } = await ticket('queued-file');
+  const { page } = chat.tab;
+  const setDown = await withOutages(chat);
+  await page.route('**/v1/uploads**', (route) => route.abort());
+  await setDown(true);
+  await page.getByText('Connecting…').first().waitFor();
+  await page.locator('input[type="file"]').setInputFiles({ name: 'order.txt', mimeType: 'text/plain', buffer: Buffer.from('Order 42') });
+  await chat.post('My order');
+  await chat.rows.getByText('order.txt').waitFor();
+  await chat.post('Is it on its way?');
+  await eventually(() => storedRows(chat.tab, 'hubbub-chat-uploads', 'contents')).toBe('[[{}]]');
+  await eventually(() => storedRows(chat.tab, 'hubbub-chat', 'outbox')).toContain('on its way');
+  await picture(chat.tab, 'components-queued-file');
+  await page.reload();
+  await page.unroute('**/v1/uploads**');
+  await setDown(false);
+  await eventually(() => backend.texts(room)).toEqual(['My order', 'Is it on its way?']);
+  await page.getByRole('link', { name: 'order.txt' }).waitFor();
+  await eventually(() => storedRows(chat.tab, 'hubbub-chat-uploads', 'contents')).toBe('[]');
   await chat.tab.close();
 });
 

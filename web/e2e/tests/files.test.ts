@@ -237,7 +237,7 @@ test('a message whose upload a reload interrupted is still posted, and the draft
   await eventually(() => storedRows(ann, 'hubbub-uploads', 'contents')).not.toBe('[]');
   ann.page.once('dialog', (dialog) => void dialog.accept());
   await ann.page.reload();
-  await ann.page.getByRole('list', { name: 'Uploads' }).getByText('The caption').waitFor();
+  await ann.message('The caption').getByRole('list', { name: 'Uploads' }).waitFor();
   await ann.page.unroute('**/v1/uploads/*');
   ann.page.once('dialog', (dialog) => void dialog.accept());
   await ann.page.reload();

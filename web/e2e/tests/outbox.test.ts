@@ -1,5 +1,9 @@
 // What the user has sent is delivered or stays visibly unsent, and can be corrected or withdrawn until it leaves.
 
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { uuidv7, type Event } from '@hubbub/sdk';
 import type { Browser, WebSocketRoute } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
@@ -62,7 +66,7 @@ async function sendFile(tab: Tab, caption: string): Promise<void> {
     .locator('main input[type=file]')
     .setInputFiles({ name: 'plan.txt', mimeType: 'text/plain', buffer: Buffer.from('Step one') });
   await tab.say(caption);
-  await tab.page.getByRole('list', { name: 'Uploads' }).getByText(caption).waitFor();
+  await tab.message(caption).getByRole('list', { name: 'Uploads' }).waitFor();
 }
 
 test('a file that was sent offline can be corrected, and is posted once after its tab is gone', async () => {
@@ -70,9 +74,10 @@ test('a file that was sent offline can be corrected, and is posted once after it
   await disconnect();
   const second = await secondTab();
   await sendFile(tab, 'The paln');
-  await tab.page.getByRole('list', { name: 'Uploads' }).getByRole('button', { name: 'Edit' }).click();
-  expect(await tab.composer.inputValue()).toBe('The paln');
+  await button(tab, 'Edit').click();
+  await eventually(() => tab.composer.inputValue()).toBe('The paln');
   await tab.say('The plan');
+  await second.message('The plan').waitFor();
   await sees(tab, '1 message will be sent');
   await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[[{}]]');
   await userMenu(second, 'Sign out');
@@ -82,7 +87,7 @@ test('a file that was sent offline can be corrected, and is posted once after it
 
   await tab.page.close();
   await reconnect();
-  await third.message('The plan').getByText('plan.txt').waitFor();
+  await third.message('The plan').getByRole('link', { name: 'Download plan.txt' }).waitFor();
   await eventually(() => storedRows(third, 'hubbub-uploads', 'contents')).toBe('[]');
   await second.say('Done');
   await eventually(texts).toEqual(['Agenda', 'The plan', 'Done']);
@@ -94,7 +99,7 @@ test('a tab that does not hold the socket sends its file after an outage', async
   await disconnect();
   await sendFile(second, 'The plan');
   await reconnect();
-  await tab.message('The plan').getByText('plan.txt').waitFor();
+  await tab.message('The plan').getByRole('link', { name: 'Download plan.txt' }).waitFor();
 });
 
 test('a queued message is deleted or corrected in every tab, also in a thread', async () => {
@@ -107,7 +112,7 @@ test('a queued message is deleted or corrected in every tab, also in a thread', 
   await second.message('Wrong room').getByRole('button', { name: 'Delete' }).click();
   await second.composer.press('ArrowUp');
   await eventually(() => second.composer.inputValue()).toBe('See you at nien');
-  await eventually(() => tab.texts).toEqual(['Agenda']);
+  await eventually(() => tab.texts).toEqual(['Agenda', 'See you at nien']);
   await second.say('See you at nine');
   await tab.message('nine').waitFor();
 
@@ -118,7 +123,10 @@ test('a queued message is deleted or corrected in every tab, also in a thread', 
   await thread.locator('article').filter({ hasText: 'Itme one' }).getByRole('button', { name: 'Edit' }).click();
   await eventually(() => thread.locator('textarea').inputValue()).toBe('Itme one');
   await reconnect();
-  await eventually(texts).toEqual(['Agenda', 'See you at nine']);
+  await eventually(texts).toEqual(['Agenda', 'See you at nine', 'Itme one']);
+  await thread.locator('textarea').fill('Item one');
+  await thread.locator('textarea').press('Enter');
+  await thread.locator('article').filter({ hasText: 'Item one' }).getByText('(edited)').waitFor();
 });
 
 test('refused messages and uploads are reported in other rooms and after a reload, until they are deleted', async () => {
@@ -141,10 +149,9 @@ test('refused messages and uploads are reported in other rooms and after a reloa
 
   await notice.getByRole('link', { name: 'Open' }).click();
   await tab.message('Signed').getByText('Not sent.').waitFor();
-  await notice.getByText('The contract').waitFor();
-  await notice.getByRole('button', { name: 'Delete' }).click();
   await notice.waitFor({ state: 'detached' });
-  await button(tab, 'Delete').click();
+  for (const text of ['The contract', 'Signed']) await tab.message(text).getByRole('button', { name: 'Delete' }).click();
+  await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[]');
   await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toBe('[]');
 });
 
@@ -189,7 +196,7 @@ test('every tab shows a waiting upload, and can remove its files', async () => {
   await button(second, 'Remove old.txt').click();
   await button(tab, 'Remove old.txt').waitFor({ state: 'detached' });
   await reconnect();
-  await second.message('The plan').getByText('plan.txt').waitFor();
+  await second.message('The plan').getByRole('link', { name: 'Download plan.txt' }).waitFor();
   expect(await second.message('old.txt').count()).toBe(0);
   await second.page.getByRole('list', { name: 'Uploads' }).waitFor({ state: 'detached' });
   await eventually(texts).toEqual(['Agenda', 'The plan']);
@@ -208,7 +215,7 @@ test('every tab reports a refused upload, and can delete or retry it', async () 
   const notice = second.page.getByRole('region', { name: 'Unsent messages' });
   await notice.getByText('2 messages were not sent').waitFor();
   await notice.getByRole('button', { name: 'Delete' }).click();
-  await sees(tab, '1 message was not sent');
+  await tab.message('The draft').waitFor({ state: 'detached' });
   await setArchived(false);
   await notice.getByRole('link', { name: 'Open' }).click();
   await button(second, 'Try again').click();
@@ -216,69 +223,113 @@ test('every tab reports a refused upload, and can delete or retry it', async () 
   await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[]');
 });
 
-/** Posts a file from a page that leaves the storage as a crash just after the post would. */
-async function postWithoutCleanUp() {
-  const scene = await start();
-  const { tab, disconnect, reconnect, texts } = scene;
+test('text, files and a question about them arrive in the order of writing', async () => {
+  const { tab, disconnect, reconnect, texts } = await start();
   await disconnect();
+  await tab.say('First');
   await sendFile(tab, 'The plan');
-  await tab.page.evaluate(() => {
-    Storage.prototype.removeItem = (key) => {
-      if (!key.includes('uploads')) delete localStorage[key];
-    };
-    const remove = Reflect.get(IDBObjectStore.prototype, 'delete');
-    IDBObjectStore.prototype.delete = function (key) {
-      return remove.call(this, this.name === 'contents' ? '' : key);
-    };
-  });
+  await tab.say('Is that plan final?');
+  await sendFile(tab, 'Another');
+  await tab.say('Last');
+  await tab.message('Last').getByRole('button', { name: 'Edit' }).waitFor();
+  await picture(tab, 'outbox-waiting');
+  expect(await serious(tab)).toEqual([]);
   await reconnect();
-  await eventually(texts).toEqual(['Agenda', 'The plan']);
-  await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toBe('[]');
-  expect(await storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[[{}]]');
-  return scene;
-}
-
-test.each(['kept', 'deleted'])('a file that was posted just before a crash, and %s, is not posted again', async (fate) => {
-  const { tab, secondTab, texts } = await postWithoutCleanUp();
-  if (fate === 'deleted') {
-    await tab.menu('The plan', 'Delete');
-    await tab.page.getByRole('dialog', { name: 'Message' }).locator('.text-danger').click();
-    await eventually(texts).toEqual(['Agenda']);
-  }
-  const expected = [...(await texts()), 'Done'];
-  await tab.page.close();
-  const next = await secondTab();
-  await eventually(() => storedRows(next, 'hubbub-uploads', 'contents')).toBe('[]');
-  await next.say('Done');
-  await eventually(texts).toEqual(expected);
-  await eventually(() => storedRows(next, 'hubbub', 'outbox')).toBe('[]');
-  await eventually(() => next.texts).toEqual(expected);
+  await eventually(texts).toEqual(['Agenda', 'First', 'The plan', 'Is that plan final?', 'Another', 'Last']);
 });
 
-test('a refused repeat that an earlier page has stored is not reported as unsent', async () => {
-  const { tab, network, secondTab, texts } = await postWithoutCleanUp();
-  await tab.page.close();
-  network.losesPosts = true;
-  const next = await secondTab();
-  await eventually(() => storedRows(next, 'hubbub-uploads', 'contents')).toBe('[]');
-  await next.page.goto(`${node.url}/icon.svg`);
-  network.losesPosts = false;
-  const [repeat] = JSON.parse(await storedRows(next, 'hubbub', 'outbox')) as object[];
-  await next.page.evaluate(
-    (row) =>
-      new Promise((resolve) => {
-        const request = indexedDB.open('hubbub');
-        request.addEventListener('success', () => {
-          const transaction = request.result.transaction('outbox', 'readwrite');
-          transaction.objectStore('outbox').put(row);
-          transaction.addEventListener('complete', () => resolve(undefined));
-        });
-      }),
-    { ...repeat, state: 'failed', error: { code: 'id_conflict', message: '' } },
+test('a sent file is delivered although it was saved again before its upload', async () => {
+  const { tab, disconnect, reconnect, texts } = await start();
+  const directory = await mkdtemp(join(tmpdir(), 'hubbub-outbox-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const path = join(directory, 'budget.csv');
+  await writeFile(path, 'venue,1200');
+  await disconnect();
+  await tab.page.locator('main input[type=file]').setInputFiles(path);
+  await tab.say('The budget');
+  await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[[{}]]');
+  await writeFile(path, 'venue,1200,catering,800');
+  await reconnect();
+  await eventually(texts).toEqual(['Agenda', 'The budget']);
+  await tab.message('The budget').getByText('10 byte').waitFor();
+});
+
+test('a queued message is edited in place, apart from the draft, and Escape leaves it unchanged', async () => {
+  const { tab, disconnect, reconnect, texts } = await start();
+  await disconnect();
+  await tab.say('First stop the sevrer');
+  await tab.say('Then copy the disk');
+  await tab.message('Then copy').waitFor();
+  await tab.composer.press('ArrowUp');
+  await eventually(() => tab.composer.inputValue()).toBe('Then copy the disk');
+  await tab.composer.press('Escape');
+  await tab.composer.fill('Half a thought');
+  await tab.message('sevrer').getByRole('button', { name: 'Edit' }).click();
+  await eventually(() => tab.composer.inputValue()).toBe('First stop the sevrer');
+  await tab.composer.fill('First stop the server');
+  await picture(tab, 'outbox-editing');
+  await tab.page.reload();
+  await eventually(() => tab.composer.inputValue()).toBe('First stop the server');
+  await tab.composer.press('Enter');
+  await eventually(() => tab.composer.inputValue()).toBe('Half a thought');
+  await reconnect();
+  await eventually(texts).toEqual(['Agenda', 'First stop the server', 'Then copy the disk']);
+});
+
+test('a refused caption is corrected, and keeps its file', async () => {
+  const { ann, room, tab, texts } = await start();
+  const rules = [{ name: 'Words', kind: 'words', action: 'block', values: ['darn'] }];
+  await api.ask('POST', `/v1/moderation/${room}/rules`, ann, { rules });
+  await tab.page.locator('main input[type=file]').setInputFiles({ name: 'log.txt', mimeType: 'text/plain', buffer: Buffer.from('Error') });
+  await tab.say('The darn log');
+  await tab.message('darn').getByText('Not sent.').waitFor();
+  await button(tab, 'Edit').click();
+  await eventually(() => tab.composer.inputValue()).toBe('The darn log');
+  await tab.say('The log');
+  await eventually(texts).toEqual(['Agenda', 'The log']);
+  await tab.message('The log').getByRole('link', { name: 'Download log.txt' }).waitFor();
+});
+
+test('Arrow up and Enter does not mark an unchanged message as edited', async () => {
+  const { tab, texts } = await start();
+  await tab.composer.press('ArrowUp');
+  await eventually(() => tab.composer.inputValue()).toBe('Agenda');
+  await tab.composer.press('Enter');
+  await eventually(() => tab.composer.inputValue()).toBe('');
+  await tab.say('Done');
+  await eventually(texts).toEqual(['Agenda', 'Done']);
+  expect(await tab.page.getByText('(edited)').count()).toBe(0);
+});
+
+test.each([
+  ['is sent', false],
+  ['is not sent again if it was posted just before a crash', true],
+])('a message with a file that release 0.6.0 left in the browser %s', async (_, wasPosted) => {
+  const { ben, room, agenda, tab, texts } = await start();
+  await tab.page.locator('main input[type=file]').setInputFiles({ name: 'a.txt', mimeType: 'text/plain', buffer: Buffer.from('A') });
+  await tab.say('Earlier');
+  await eventually(texts).toEqual(['Agenda', 'Earlier']);
+  const { events } = await api.ask<{ events: Event[] }>('GET', `/v1/rooms/${room}/messages`, ben);
+  const cmid = wasPosted ? events.at(-1)!.cmid : uuidv7();
+  const files = [{ index: 1, name: 'plan.txt' }];
+  const record = { composer: room, room, message: { text: 'Left over' }, files, ...(wasPosted && { after: agenda }) };
+  await tab.page.evaluate(
+    async ([key, id, json]) => {
+      const request = indexedDB.open('hubbub-uploads', 1);
+      request.addEventListener('upgradeneeded', () => request.result.createObjectStore('contents'));
+      await new Promise((resolve) => request.addEventListener('success', resolve));
+      const transaction = request.result.transaction('contents', 'readwrite');
+      transaction.objectStore('contents').put([new File(['Old'], 'removed.txt'), new File(['Step one'], 'plan.txt')], id);
+      await new Promise((resolve) => transaction.addEventListener('complete', resolve));
+      localStorage.setItem(key, json);
+    },
+    [`hubbub.unsent.uploads.unsent/${ben.id}/${cmid}`, cmid, JSON.stringify(record)] as const,
   );
-  await next.page.goto(node.url);
-  await eventually(() => storedRows(next, 'hubbub', 'outbox')).toBe('[]');
-  expect(await texts()).toEqual(['Agenda', 'The plan']);
+  await tab.page.reload();
+  await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[]');
+  await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toBe('[]');
+  await eventually(texts).toEqual(wasPosted ? ['Agenda', 'Earlier'] : ['Agenda', 'Earlier', 'Left over']);
+  if (!wasPosted) await tab.message('Left over').getByRole('link', { name: 'Download plan.txt' }).waitFor();
 });
 
 test('arrow up corrects the latest message, whether or not it waits for a file', async () => {
@@ -288,10 +339,11 @@ test('arrow up corrects the latest message, whether or not it waits for a file',
   await tab.say('Any thouhgts?');
   await tab.message('thouhgts').waitFor();
   for (const text of ['Any thouhgts?', 'The paln']) {
-    await tab.composer.fill('');
     await tab.composer.press('ArrowUp');
-    await eventually(() => tab.composer.inputValue()).not.toBe('');
-    expect(await tab.composer.inputValue()).toBe(text);
+    await eventually(() => tab.composer.inputValue()).toBe(text);
+    await tab.composer.press('Escape');
+    await tab.message(text).getByRole('button', { name: 'Delete' }).click();
+    await tab.message(text).waitFor({ state: 'detached' });
   }
 });
 

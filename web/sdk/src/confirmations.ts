@@ -7,6 +7,7 @@ interface Outcome {
   promise: Promise<{ seq: number }>;
   resolve: (stored: { seq: number }) => void;
   reject: (error: Error) => void;
+  hasFailed?: boolean;
 }
 
 const gone = (): RequestError => new RequestError('not_found', 'the entry is no longer in the outbox');
@@ -40,7 +41,10 @@ export function confirmations(): Confirmations {
       current = new Map();
       for (const entry of entries) {
         const { cmid, seq, error } = entry;
-        const outcome = previous.get(cmid) ?? newOutcome();
+        const known = previous.get(cmid);
+        // An entry whose upload failed is retried under the same cmid.
+        const outcome = known && (error || !known.hasFailed) ? known : newOutcome();
+        outcome.hasFailed = Boolean(error);
         previous.delete(cmid);
         current.set(cmid, outcome);
         byEntry.set(entry, outcome);

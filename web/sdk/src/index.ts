@@ -60,6 +60,10 @@ export {
   type Span,
 } from './log';
 export { emojiKey, isPinned, mark, NO_MARKS, standing, targetOf, type Edit, type Marks, type Reaction } from './marks';
+export { editUnsent, ownEvent } from './edit-unsent';
+export { FILE_LOST, OutboxFiles } from './outbox-files';
+export type { PendingUpload } from './pending-uploads';
+export { FILE_UNREADABLE, UploadQueue, type EncryptedUpload, type NewUpload, type Upload } from './upload-queue';
 export { canWithdraw, MemoryOutbox, Outbox, OUTBOX_MAX, withdraw, type AddOptions, type Entry, type OutboxStore } from './outbox';
 export type { ConfirmIdentity } from './reauthentication';
 export type { Ask, Asking } from './rest';

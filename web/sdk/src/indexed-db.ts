@@ -7,11 +7,11 @@ export function completed<T>(request: IDBRequest<T>): Promise<T> {
   });
 }
 
-/** Commits at once, because a page that is being closed may not live until the automatic commit. */
-export function committed(transaction: IDBTransaction): Promise<void> {
+/** Commits at once unless more requests follow, because a page that is being closed may not live until the automatic commit. */
+export function committed(transaction: IDBTransaction, hasMoreRequests: boolean = false): Promise<void> {
   return new Promise((resolve, reject) => {
     transaction.oncomplete = () => resolve();
     transaction.onabort = () => reject(transaction.error);
-    transaction.commit();
+    if (!hasMoreRequests) transaction.commit();
   });
 }

@@ -5,6 +5,7 @@ import { backoff } from './backoff';
 import { errorData, RequestError } from './codes';
 import { Emitter } from './emitter';
 import { uuidv7 } from './ids';
+import { sendable, waitMsOf, withUploads, type PendingUpload } from './pending-uploads';
 import type { Act, Done, Order, RoomId } from './types';
 
 export interface Entry {
@@ -23,12 +24,19 @@ export interface Entry {
   /** Set if the room was encrypted when the entry was made. It then never leaves as plaintext, even after a restart. */
   encrypt?: true;
   error?: { code: string; message: string; retryAfterMs?: number; reason?: string };
+  /** The files that a post waits for. `OutboxFiles` uploads them, and then replaces them with the post's `attachments`. */
+  uploads?: PendingUpload[];
 }
 
 export interface OutboxStore {
   load(): Promise<Entry[]>;
   put(entry: Entry): Promise<void>;
   remove(cmid: string): Promise<void>;
+  /** For a store that pages share: reads and replaces an entry in one transaction. Resolves to the result, or to undefined without one. */
+  update?(cmid: string, change: (entry: Entry) => Entry): Promise<Entry | undefined>;
+  /** Keeps the contents of an entry's `uploads` for as long as it has any, so that they survive a restart. */
+  putFiles?(cmid: string, files: File[]): Promise<void>;
+  loadFiles?(cmid: string): Promise<File[] | undefined>;
 }
 
 export class MemoryOutbox implements OutboxStore {
@@ -54,6 +62,8 @@ export interface AddOptions {
   cmid?: string;
   /** For a repeat: the room's head before the first attempt. The server searches above it for the cmid. */
   after?: number | null;
+  /** Set by `OutboxFiles`. */
+  uploads?: PendingUpload[];
 }
 
 /** Whether the server certainly does not have the request: it has never been sent, or was refused. */
@@ -71,6 +81,8 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
   /** Rooms that wait before the next try, and how often each was put off in a row. */
   private resting = new Map<RoomId, ReturnType<typeof setTimeout>>();
   private putOff = new Map<RoomId, number>();
+  /** By cmid, the timer during which an upload holds back later text; null once it has run out. */
+  private uploadTimers = new Map<string, ReturnType<typeof setTimeout> | null>();
   /** Not in the store yet, or newer here than there. */
   private writing = new Set<string>();
   /** Not here any more, and on its way out of the store. */
@@ -85,6 +97,10 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
   constructor(options: OutboxOptions) {
     super();
     this.options = options;
+  }
+
+  get store(): OutboxStore {
+    return this.options.store;
   }
 
   /** Reads what the store has: entries that another page added appear; what it sent stays in sight until its event comes by. */
@@ -133,11 +149,12 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
     this.resting.forEach((timer) => clearTimeout(timer));
     this.resting.clear();
     this.putOff.clear();
+    this.stopUploadTimers(() => true);
     this.pump();
   }
 
   /** In the list at once; on its way once it is stored. */
-  async add(room: RoomId, act: Act, { cmid, after = null }: AddOptions = {}): Promise<Entry> {
+  async add(room: RoomId, act: Act, { cmid, after = null, uploads }: AddOptions = {}): Promise<Entry> {
     // Another page may have added the first attempt.
     if (after !== null) await this.reload();
     const existing = this.entries.find((entry) => entry.cmid === cmid);
@@ -151,18 +168,51 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
     // The server may already have a repeat, so it must not be withdrawn.
     const entry: Entry = { cmid: cmid ?? uuidv7(at), room, act, at, after, state: after === null ? 'queued' : 'sent' };
     if (this.options.isEncrypted?.(room)) entry.encrypt = true;
+    if (uploads) entry.uploads = uploads;
     this.change([...this.entries, entry]);
     await this.write(entry);
     this.pump();
     return entry;
   }
 
-  /** A refused request again, as a new one. */
+  /** A refused request again, as a new one. A post whose upload failed keeps its cmid and its place. */
   async retry(cmid: string): Promise<void> {
-    const entry = this.entries.find((each) => each.cmid === cmid);
-    if (entry?.state !== 'failed') return;
-    await this.discard(cmid);
-    await this.add(entry.room, entry.act);
+    if (this.entries.some((entry) => entry.cmid === cmid && entry.state === 'failed')) await this.resubmit(cmid, (act) => act);
+  }
+
+  /** Replaces the text of a queued post, which keeps its place, or retries a failed one with it. Resolves to false if it has left. */
+  replaceText(cmid: string, text: string): Promise<boolean> {
+    return this.resubmit(cmid, (act) => ('post' in act ? { post: { ...act.post, text } } : act));
+  }
+
+  private async resubmit(cmid: string, change: (act: Act) => Act): Promise<boolean> {
+    const entry = await this.amend(cmid, (stored) => {
+      if (stored.state !== 'queued' && !(stored.state === 'failed' && stored.uploads)) return stored;
+      const changed = { ...stored, act: change(stored.act) };
+      return stored.uploads ? withUploads(changed, stored.uploads.map((upload) => ({ ...upload, error: undefined }))) : changed;
+    });
+    if (entry?.state !== 'failed') return entry?.state === 'queued';
+    if (!(await this.withdraw(cmid))) return false;
+    await this.add(entry.room, change(entry.act));
+    return true;
+  }
+
+  /**
+   * Applies `change` to the stored version of an entry, which another page may have changed or sent. Resolves to the result, or to
+   * undefined if the entry is gone. The server may have the `act` of a `sent` entry without `uploads`, so `change` must keep that.
+   */
+  async amend(cmid: string, change: (entry: Entry) => Entry): Promise<Entry | undefined> {
+    const current = (): Entry | undefined => this.entries.find((each) => each.cmid === cmid && each.state !== 'acked');
+    if (!this.store.update) await this.reload();
+    const before = current();
+    if (!before) return undefined;
+    const entry = this.store.update ? await this.store.update(cmid, change) : change(before);
+    if (!entry) return this.reload().then(() => undefined);
+    if (current()) this.update(entry);
+    if (!this.store.update && entry !== before) await this.write(entry);
+    if (entry.state === 'failed' && before.state !== 'failed') this.emit('failed', entry);
+    this.pump();
+    return entry;
   }
 
   /** Removes a request that has never been sent, or was refused. Resolves to false if the server may have it. */
@@ -194,13 +244,44 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
   private pumpRoom(room: RoomId): void {
     if (this.resting.has(room)) return;
     let previous: string | undefined;
-    let window = WINDOW;
-    for (const entry of this.entries) {
-      if (entry.room !== room || entry.state === 'failed' || entry.state === 'acked') continue;
-      if (window-- <= 0) return;
+    const entries = this.entries.filter((entry) => entry.room === room);
+    for (const entry of sendable(entries, (each) => this.isSlow(each)).slice(0, WINDOW)) {
       if (!this.sending.has(entry.cmid)) void this.sendOne(entry, previous);
       previous = entry.cmid;
     }
+  }
+
+  /** The time counts from the first call since the client connected. */
+  private isSlow({ cmid, uploads = [] }: Entry): boolean {
+    const expire = (): void => {
+      this.uploadTimers.set(cmid, null);
+      this.pump();
+    };
+    if (!this.uploadTimers.has(cmid)) this.uploadTimers.set(cmid, setTimeout(expire, waitMsOf(uploads)));
+    return this.uploadTimers.get(cmid) === null;
+  }
+
+  private stopUploadTimers(matches: (cmid: string) => boolean): void {
+    for (const [cmid, timer] of this.uploadTimers) {
+      if (!matches(cmid)) continue;
+      clearTimeout(timer ?? undefined);
+      this.uploadTimers.delete(cmid);
+    }
+  }
+
+  /** Marks an entry as sent. The stored version counts, because another page may have edited or sent it. */
+  private async claim(entry: Entry, prev: string | undefined): Promise<Entry> {
+    const head = this.options.headOf(entry.room);
+    const asSent = (each: Entry): Entry => {
+      if (each.state === 'failed' || each.uploads) return each;
+      return each.after === null ? { ...each, state: 'sent', after: head, prev } : { ...each, state: 'sent' };
+    };
+    const local = asSent(entry);
+    this.update(local);
+    const stored = entry.after === null && this.store.update && (await this.store.update(entry.cmid, asSent));
+    if (stored) this.update(stored);
+    else await this.write(local);
+    return stored || local;
   }
 
   private async sendOne(entry: Entry, prev: string | undefined): Promise<void> {
@@ -212,9 +293,8 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
         const hasPrev = !prev || this.entries.some(({ cmid, state }) => cmid === prev && state !== 'failed');
         if (!this.holder || !this.online || !hasPrev || !this.entries.includes(entry)) return;
       }
-      const sent: Entry = entry.after === null ? { ...entry, state: 'sent', after: this.options.headOf(entry.room), prev } : { ...entry, state: 'sent' };
-      this.update(sent);
-      await this.write(sent);
+      const sent = await this.claim(entry, prev);
+      if (sent.state !== 'sent' || sent.uploads) return;
       const { cmid, room, after } = sent;
       const done = await this.options.send({ cmid, room, after: after!, ...(sent.prev ? { prev: sent.prev } : {}) }, sent.act, sent.encrypt);
       this.putOff.delete(room);
@@ -277,6 +357,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; w
 
   private change(entries: readonly Entry[]): void {
     this.entries = entries;
+    this.stopUploadTimers((cmid) => !entries.some((entry) => entry.cmid === cmid && entry.uploads && entry.state !== 'failed'));
     this.emit('change', entries);
   }
 }

@@ -11,6 +11,7 @@ import { t } from '../words/features/unsent';
 import { MediaIcon } from './MediaIcon';
 import { useFileService } from './service';
 import { media } from './slots';
+import { stageFiles } from './staging';
 import type { Sticker } from './stickers';
 import { useDrop } from './useDrop';
 
@@ -29,16 +30,17 @@ interface AttachMenuProps {
 }
 
 export function AttachMenu({ composer, room, field, context, needsEmoji, onSent }: AttachMenuProps): ReactNode {
-  const { uploads, emoji } = useFileService();
+  const { outbox, emoji } = useFileService();
   const input = useRef<HTMLInputElement>(null);
   const [open, setOpen] = useState<{ view: 'menu' | 'stickers' | 'recorder'; anchor: DOMRect } | null>(null);
   const close = (): void => setOpen((now) => (now === open ? null : now));
   const stage = (files: File[], details?: Partial<Attachment>): void => {
-    uploads.add(files, { composer, room, details });
+    const uploads = files.map((file) => ({ file, details }));
+    stageFiles(outbox.queue, room, composer, uploads);
     field.current?.focus();
   };
   const send = (file: File, details: Partial<Attachment>): void => {
-    uploads.add([file], { composer, room, details, message: { ...context, text: '' } });
+    outbox.send(room, { ...context, text: '' }, [{ file, details }]).catch(toastError);
     onSent();
   };
   const sendSticker = (sticker: Sticker): void => {

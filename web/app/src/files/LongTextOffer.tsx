@@ -4,12 +4,13 @@ import type { ReactNode } from 'react';
 import type { SlotProps } from '../room/extensions';
 import { t } from '../words/features/files';
 import { useFileService } from './service';
+import { checkFileLimit } from './staging';
 
 export default function LongTextOffer({ composer, room, takeText }: SlotProps['longText']): ReactNode {
-  const { uploads } = useFileService();
+  const { queue } = useFileService().outbox;
   const attach = (): void => {
-    if (uploads.freePlaces(composer) === 0) return uploads.warnOfLimit();
-    uploads.add([new File([takeText()], 'message.txt', { type: 'text/plain' })], { composer, room });
+    if (!checkFileLimit(queue, composer, 1)) return;
+    queue.add(room, composer, [{ file: new File([takeText()], 'message.txt', { type: 'text/plain' }) }]);
   };
   return (
     <div role="status" className="flex items-center gap-2 border-b border-line py-1 ps-3 pe-1 text-sm">

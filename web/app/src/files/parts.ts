@@ -5,5 +5,5 @@ export { CustomEmojiGrid, EmojiText } from './CustomEmoji';
 export { FilesLayer } from './FilesLayer';
 export { Picture } from './Picture';
 export { requireFiles } from './requireFiles';
-export { UploadTray } from './UploadTray';
+export { PendingUploads, UploadTray } from './UploadCards';
 import './files.css';

@@ -1,18 +1,19 @@
 // Creates the file services once per page, passes them the server's signals, and resets them at sign-out.
 
-import { FileCache, FilesApi, watchSignal, type Entry } from '@hubbub/sdk';
+import { FileCache, FilesApi, OutboxFiles, UploadQueue, watchSignal } from '@hubbub/sdk';
 import { pictureCache, type LookupCache } from '@hubbub/sdk/browser';
 import { useCallback, useSyncExternalStore } from 'react';
 import type { Engine } from '../model/engine';
 import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
-import { DecryptedFiles } from './encrypted';
-import { UploadQueue } from './uploadQueue';
+import { DecryptedFiles, encryptUpload } from './encrypted';
+import { dropRefusedRepeats, migrateUploads } from './legacyUploads';
+import { useFiles } from './store';
 
 interface FileService {
   api: FilesApi;
-  uploads: UploadQueue;
+  outbox: OutboxFiles;
   files: FileCache;
   decrypted: DecryptedFiles;
   pictures: LookupCache<string>;
@@ -21,16 +22,13 @@ interface FileService {
 
 let service: FileService | undefined;
 
-/** A repeat has uploaded its files again, under new IDs. If the server has the first attempt, it therefore reports a conflict. */
-const isRefusedRepeat = ({ act, error }: Entry): boolean =>
-  error?.code === 'id_conflict' && 'post' in act && act.post.attachments !== undefined;
+const confirmLeaving = (event: Event): void => event.preventDefault();
 
 function serviceOf(engine: Engine): FileService {
   if (service) return service;
   const { client } = engine;
   const api = new FilesApi(client.auth);
   const parts = {
-    uploads: new UploadQueue(client, api),
     files: new FileCache(api),
     decrypted: new DecryptedFiles(),
     pictures: pictureCache(client, api),
@@ -38,17 +36,24 @@ function serviceOf(engine: Engine): FileService {
   };
   watchSignal(client, 'file', ({ data }) => parts.files.changed(data));
   watchSignal(client, 'emoji', ({ room }) => parts.emoji.changed(room));
-  // The refusal can also come before the service is created, or be stored by an earlier page.
-  const dropRepeats = (): void => client.outbox.entries.filter(isRefusedRepeat).forEach(({ cmid }) => void engine.withdraw(cmid));
-  client.outbox.on('failed', dropRepeats);
-  void client.outbox.reload().then(dropRepeats);
+  const queue = new UploadQueue(client, encryptUpload);
+  queue.on('change', (uploads) => {
+    useFiles.setState({ uploads });
+    if (uploads.length > 0) addEventListener('beforeunload', confirmLeaving);
+    else removeEventListener('beforeunload', confirmLeaving);
+  });
+  const outbox = new OutboxFiles(client, queue);
+  useFiles.setState({ outbox });
   useApp.subscribe((now, before) => {
     if (now.me === before.me) return;
     for (const part of Object.values(parts)) part.clear();
-    if (now.me) parts.uploads.open(now.me);
+    // The files of sent messages follow their outbox entries.
+    queue.forget(queue.uploads.filter(({ group }) => !client.outbox.entries.some(({ cmid }) => cmid === group)));
+    if (now.me) migrateUploads(client.outbox, now.me);
   });
-  if (getApp().me) parts.uploads.open(getApp().me);
-  service = { api, ...parts };
+  if (getApp().me) migrateUploads(client.outbox, getApp().me);
+  dropRefusedRepeats(client.outbox);
+  service = { api, outbox, ...parts };
   return service;
 }
 

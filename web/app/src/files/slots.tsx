@@ -18,6 +18,7 @@ export const AttachMenu = slot('AttachMenu');
 export const CustomEmojiGrid = slot('CustomEmojiGrid');
 export const EmojiText = slot('EmojiText');
 export const FilesLayer = slot('FilesLayer');
+export const PendingUploads = slot('PendingUploads');
 export const Picture = slot('Picture');
 export const UploadTray = slot('UploadTray');
 

@@ -28,7 +28,7 @@ export default function ScheduleDialog({ composer, room, field, context, onSent,
     const draft = engine.drafts.get(composer);
     const text = await wireText(engine, room, fromWire(draft, getApp().people));
     await api.schedule({ ...context, room, at, text, attachments }, id);
-    useFiles.setState(({ uploads }) => ({ uploads: uploads.filter((upload) => !staged.some(({ key }) => key === upload.key)) }));
+    useFiles.getState().outbox?.queue.forget(staged);
     // The field is inert while the dialog is open.
     flushSync(onClose);
     field.current?.focus();

@@ -128,14 +128,6 @@ export class Engine {
     await this.signedOut();
   }
 
-  /** Resolves to false if the server may have the request already. */
-  async withdraw(cmid: string): Promise<boolean> {
-    const isWithdrawn = await this.client.outbox.withdraw(cmid);
-    // Other tabs take an entry that has left the store for sent.
-    if (isWithdrawn) this.tabs.say(`withdrawn ${cmid}`);
-    return isWithdrawn;
-  }
-
   private async signedOut(): Promise<void> {
     unsent.erase();
     this.client.auth.tokens = null;
@@ -201,6 +193,8 @@ export class Engine {
     outbox.on('failed', (entry) => { if (!('post' in entry.act)) { toast(sentence(entry.error!)); if (!('edit' in entry.act)) void outbox.discard(entry.cmid); } });
     this.client.on('ready', (ready) => void this.ready(ready));
     this.client.on('said', (said) => this.said(said));
+    // Other tabs take an entry that has left the store for sent.
+    outbox.on('withdrawn', (cmid) => this.tabs.say(`withdrawn ${cmid}`));
     this.outboxStore.on('written', () => this.tabs.say('outbox'));
     this.outboxStore.on('error', (error) => toast(sentence(error)));
     const { auth } = this.client;

@@ -1,6 +1,6 @@
 // What waits in the outbox, shown as if it had happened: own text at its end, own edits, deletions, reactions and pins in their place. Pure.
 
-import { mark, NO_MARKS, type Entry, type Event, type EventBody, type Marks, type OutgoingMessage, type Room, type RoomId } from '@hubbub/sdk';
+import { mark, NO_MARKS, uuidv7, type Entry, type Event, type EventBody, type Marks, type OutgoingMessage, type Room, type RoomId } from '@hubbub/sdk';
 
 /** Above every seq that a room reaches: what is pending counts as the newest. */
 export const LATER = 2 ** 52;
@@ -38,3 +38,9 @@ export const refusedEdit = (entries: readonly Entry[], room: RoomId, seq: number
   entries.findLast((entry) => entry.state === 'failed' && entry.room === room && 'edit' in entry.act && entry.act.edit.target === seq);
 
 export const editedText = (entry: Entry | undefined): string | undefined => (entry && 'edit' in entry.act ? entry.act.edit.text : undefined);
+
+/** Whether a refused message is older than `last`, the user's last one in the log. */
+export function isSuperseded({ state, cmid }: Entry, last: Event | undefined): boolean {
+  // A cmid begins with the time of writing, unless the server derived it from an idempotency key (UUID version 8).
+  return state === 'failed' && !!last && cmid < (last.cmid[14] === '8' ? uuidv7(last.at) : last.cmid);
+}

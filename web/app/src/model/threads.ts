@@ -7,7 +7,6 @@ import {
   messageOf,
   unreadCount,
   type Event,
-  type OutgoingMessage,
   type Room,
   type RoomLog,
   type ThreadReceipt,
@@ -21,8 +20,6 @@ interface ThreadState {
   unread: Readonly<Record<string, number>>;
   /** Those of other members. */
   receipts: Readonly<Record<string, ThreadReceipt[]>>;
-  /** Unsent replies whose text is back in the draft. The thread's panel restores their quote and broadcast option, and removes them. */
-  revised?: Readonly<Record<string, OutgoingMessage>>;
 }
 
 export const useThreads = create<ThreadState>(() => ({ summaries: {}, unread: {}, receipts: {} }));

@@ -6,17 +6,16 @@ import { UserStorage, type Drafts } from '@hubbub/sdk/browser';
 export const REPLIES_ITEM = 'hubbub.replies';
 const DOCUMENTS_DATABASE = 'hubbub-documents';
 export const DOCUMENTS_STORE = 'unsaved';
-export const UPLOADS_DATABASE = 'hubbub-uploads';
 /** Releases up to 0.4.0 stored all drafts in this item, including confirmed ones. */
 const LEGACY_DRAFTS_ITEM = 'hubbub.drafts';
 
 export const unsent = new UserStorage('hubbub');
-/** The sent messages whose files are not uploaded yet. Their contents are in `UPLOADS_DATABASE`. */
-export const unsentUploads = new UserStorage('hubbub.unsent.uploads');
+/** Release 0.6.0 kept here the sent messages whose files were not uploaded yet. */
+export const legacyUploads = new UserStorage('hubbub.unsent.uploads');
 unsent.on('erased', () => {
-  unsentUploads.erase();
+  legacyUploads.erase();
   for (const item of [REPLIES_ITEM, LEGACY_DRAFTS_ITEM]) localStorage.removeItem(item);
-  for (const name of [DOCUMENTS_DATABASE, UPLOADS_DATABASE]) globalThis.indexedDB?.deleteDatabase(name);
+  globalThis.indexedDB?.deleteDatabase(DOCUMENTS_DATABASE);
 });
 
 export const openUnsavedDocuments = (): Promise<IDBPDatabase> =>

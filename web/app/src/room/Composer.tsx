@@ -1,19 +1,18 @@
 // Where one writes. Text is safe at every key: kept here at once, on other devices a moment later.
 
-import { eventAt, fallbackText, messageOf, type Attachment, type Thread } from '@hubbub/sdk';
+import type { Thread } from '@hubbub/sdk';
 import { editKey, isSendKey } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useRef, useState } from 'react';
 import { EmojiPicker } from '../components/EmojiPicker';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { Popover } from '../components/Popover';
+import { usePlain } from '../markdown/usePlain';
 import { fromWire, toWire, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE } from '../model/directory';
 import { isEncrypted } from '../model/encryption';
-import { contentOf } from '../model/message';
 import { useMay } from '../model/moderation';
 import { roomName } from '../model/names';
-import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overlay';
 import { getApp, toast, useApp } from '../model/state';
 import { enterSends } from '../model/theme';
 import { composerKey } from '../model/threads';
@@ -23,6 +22,7 @@ import { optional } from '../shell/lazy';
 import { composerHooks, slot } from '../shell/registry';
 import { Completion, useCompletion } from './Completion';
 import { useDraft } from './drafts';
+import { editedMessage, saveEdit } from './editing';
 import { insertText } from './insertText';
 import { MessageField } from './MessageField';
 import { useCommands } from './useCommands';
@@ -53,25 +53,23 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   }, []);
   const wire = () => knownWireText(id, { text, picks: picks.current });
   const key = composerKey(id, thread?.root);
-  const draftKey = editing ? editKey(key, mode.seq) : key;
+  const draftKey = editing ? editKey(key, mode.target) : key;
   const saveDraft = useDraft(draftKey, show);
   const hasFiles = composerHooks.useHasFiles(key) && !editing;
   const context = { ...(mode?.kind === 'reply' && { reply: mode.seq }), ...(thread && { thread }) };
-  /** The files of the message that is being edited. With any, its caption may be empty. */
-  const [attachments, setAttachments] = useState<Attachment[]>([]);
-  const mayBeEmpty = editing ? attachments.length > 0 : hasFiles;
+  const [editsCaption, setEditsCaption] = useState(false);
+  const mayBeEmpty = editing ? editsCaption : hasFiles;
   const resolving = useRef(false);
+  const saving = useRef<Mode>(null);
+  const latestMode = useRef(mode);
   const pasted = useRef('');
 
   useEffect(() => {
-    const { rooms: { [id]: now }, outbox, me } = getApp();
-    if (mode?.kind === 'edit' && now) {
-      const event = eventAt(now.log, mode.seq);
-      const content = contentOf(event, marksWith(now, pendingMarks(outbox, id, me), mode.seq));
-      const files = content.attachments ?? (event && messageOf(event)?.attachments) ?? [];
-      const current = editedText(refusedEdit(outbox, id, mode.seq)) ?? (content.unreadable ? '' : content.text);
-      setAttachments(files);
-      if (!engine.drafts.get(draftKey)) show(current === fallbackText(files) ? '' : current);
+    latestMode.current = mode;
+    if (mode?.kind === 'edit') {
+      const edited = editedMessage(engine.client, id, mode.target);
+      setEditsCaption(edited.fileNames !== '');
+      if (!engine.drafts.get(draftKey)) show(edited.text);
     }
     if (mode || matchMedia('(pointer: fine)').matches) field.current?.focus();
     if (mode?.kind === 'edit') requestAnimationFrame(() => field.current?.setSelectionRange(1e6, 1e6));
@@ -92,7 +90,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
 
   /** A typed name may belong to a member who is not loaded yet. The text stays in the field and in the draft during the lookup. */
   const send = () => {
-    if (resolving.current) return;
+    if (resolving.current || (mode && saving.current === mode)) return;
     const typedSince = () => (field.current?.value.startsWith(text) ? field.current.value.slice(text.length) : field.current?.value ?? '');
     if (commands.intercept(wire(), () => { const rest = typedSince(); change(rest); onSent(); }, () => submit(typedSince()))) return;
     const { people, members } = getApp();
@@ -107,6 +105,13 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     });
   };
 
+  const finishWhen = (saved: Promise<void>) => {
+    saving.current = mode;
+    saved
+      .then(() => (latestMode.current === mode ? onFinish() : engine.drafts.set(draftKey, '')), (error) => toast(sentence(error)))
+      .finally(() => { if (saving.current === mode) saving.current = null; });
+  };
+
   /** `rest` was typed after Enter and stays in the field. */
   const submit = (rest = '') => {
     const said = wire();
@@ -115,13 +120,14 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     if (!canMentionEveryone(room.state) && toWire(said, EVERYONE) !== said) toast(say('composer.notifyDenied'));
     const fail = (error: unknown) => { toast(sentence(error)); engine.drafts.restore(draftKey, said); };
     if (mode?.kind === 'edit') {
-      const refused = refusedEdit(getApp().outbox, id, mode.seq);
-      // The server refuses an empty edit, and stores the file names for a message without a caption.
-      void engine.client.edit(id, mode.seq, said || fallbackText(attachments)).then(() => refused && engine.client.outbox.discard(refused.cmid)).catch(fail);
+      const saved = saveEdit(engine.client, id, mode.target, said);
+      // An unsent message may be on its way. Its edit stays in the field until the server has answered, so that a reload cannot lose it.
+      if (typeof mode.target === 'string') return finishWhen(saved);
+      saved.catch(fail);
       return onFinish();
     }
-    if (hasFiles) composerHooks.sendWithFiles(key, { text: said, ...context });
-    else void engine.client.send(id, { text: said, ...context }).catch(fail);
+    const message = { text: said, ...context };
+    (hasFiles ? composerHooks.sendWithFiles(id, message, key) : engine.client.send(id, message)).catch(fail);
     engine.client.typing(id, false);
     saveDraft('');
     picks.current = [];
@@ -157,7 +163,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
         {!editing && may('upload') && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
-        {!editing && slot('composerTray', { composer: key, field })}
+        {!editing && slot('composerTray', { composer: key })}
         <div className="composer-row flex flex-wrap items-end gap-1 p-1">
           {!editing && may('upload') && slot('composerButton', buttonProps)}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
@@ -177,13 +183,25 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
 }
 
 function ModeLine({ room, mode, onClose }: { room: string; mode: NonNullable<Mode>; onClose: () => void }) {
-  const { user, line } = useQuoted(room, mode.seq, mode.seq);
+  const target = mode.kind === 'edit' ? mode.target : mode.seq;
   return (
     <div className="flex min-h-11 items-center gap-2 border-b border-line pe-1 ps-3 text-sm">
       <Icon name={mode.kind === 'edit' ? 'pen' : 'reply'} size={16} className="text-accent-text" />
-      <span className="max-w-1/2 shrink-0 truncate font-medium">{mode.kind === 'edit' ? say('composer.editing') : sayNodes('composer.replyTo', { name: user && <PersonName id={user} /> })}</span>
-      <span dir="auto" className="min-w-0 flex-1 truncate text-ink-2">{line}</span>
+      <span className="max-w-1/2 shrink-0 truncate font-medium">{mode.kind === 'edit' ? say('composer.editing') : sayNodes('composer.replyTo', { name: <QuotedAuthor room={room} seq={mode.seq} /> })}</span>
+      <span dir="auto" className="min-w-0 flex-1 truncate text-ink-2">{typeof target === 'string' ? <UnsentLine room={room} cmid={target} /> : <QuotedLine room={room} seq={target} />}</span>
       <button type="button" className="icon-btn" aria-label={say(mode.kind === 'edit' ? 'composer.stopEditing' : 'composer.stopReply')} onClick={onClose}><Icon name="close" size={18} /></button>
     </div>
   );
+}
+
+function QuotedAuthor({ room, seq }: { room: string; seq: number }) {
+  const { user } = useQuoted(room, seq, seq);
+  return user && <PersonName id={user} />;
+}
+
+const QuotedLine = ({ room, seq }: { room: string; seq: number }) => useQuoted(room, seq, seq).line;
+
+function UnsentLine({ room, cmid }: { room: string; cmid: string }) {
+  const { text, fileNames } = editedMessage(useEngine().client, room, cmid);
+  return usePlain({ text: text || fileNames, imported: false });
 }

@@ -1,6 +1,6 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
-import { canWithdraw, isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, withCustom, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
+import { canWithdraw, fallbackText, isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, withCustom, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
 import { memo, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
@@ -71,7 +71,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   return (
     <article
       data-key={rowKey(event, me)} data-seq={pending ? undefined : event.seq} data-state={pending?.state ?? 'done'} data-mine={mine || undefined} tabIndex={active ? 0 : -1} data-first={first || undefined} {...(pending ? {} : gestures)}
-      aria-label={say('message.label', { name, when: clockOf(at), text: deleted ? say('message.deleted') : summary.slice(0, 200) })}
+      aria-label={say('message.label', { name, when: clockOf(at), text: deleted ? say('message.deleted') : (summary || fallbackText(pending?.uploads ?? [])).slice(0, 200) })}
       className={`message group relative flex gap-3 px-5 md:px-7 ${first ? 'pt-2.5' : 'pt-0.5'} pb-0.5 ${flash ? 'flash' : ''} ${loud ? 'border-s-3 border-loud bg-loud-soft/60' : pinned ? 'border-s-3 border-accent/60' : 'border-s-3 border-transparent'} ${tools ? 'bg-hover' : ''} focus-visible:-outline-offset-2`}
     >
       <div className="message-gutter w-9 shrink-0 pt-0.5">
@@ -95,11 +95,12 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
           </div>
         )}
         {message && parts.map(({ when, Component }, index) => when(message, text, event.user) && <Boundary key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Boundary>)}
+        {pending?.uploads && slot('pendingUploads', { entry: pending })}
         {warning && <p className="flex items-center gap-1 text-xs text-danger"><Icon name="alert" size={12} />{warning}</p>}
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
         {slot('messageFooter', { event, deleted })}
         {refused && <Boundary><RefusedEdit event={event} entry={refused} editable={!deleted} /></Boundary>}
-        {pending && canWithdraw(pending) && slot('unsentFooter', { entry: pending })}
+        {pending && canWithdraw(pending) && slot('unsentFooter', { entry: pending, event })}
       </div>
       {note && <span role="img" aria-label={note} title={note} className="self-end pb-1 text-ink-3"><Icon name="info" size={14} /></span>}
       {mine && !deleted && <Ticks event={event} pending={pending} room={room} direct={kind === 'direct'} />}

@@ -11,7 +11,7 @@ import { copyText } from '../model/clipboard';
 import { fromWire } from '../model/compose';
 import { uncoverRoom } from '../model/layers';
 import { contentOf } from '../model/message';
-import { marksWith, pendingMarks } from '../model/overlay';
+import { isSuperseded, marksWith, pendingMarks } from '../model/overlay';
 import { getApp, toast, useApp } from '../model/state';
 import { threadOnlyRoot } from '../model/threads';
 import { useEngine } from '../model/use';
@@ -24,10 +24,9 @@ import { Composer } from './Composer';
 import { Header } from './Header';
 import { MessageList, type ListHandle } from './MessageList';
 import type { Shown } from './Panels';
-import { isSuperseded, revise } from './revise';
 import { TypingLine } from './TypingLine';
 import { useEscape } from './useEscape';
-import { useMode } from './useMode';
+import { editOf, useMode } from './useMode';
 import { useOpeningReads } from './useOpeningReads';
 import { openThread, setPanel, usePanel } from './usePanel';
 import { useReceipts } from './useReceipts';
@@ -74,7 +73,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
     return {
       reply: (event) => start({ kind: 'reply', seq: event.seq }),
       openThread,
-      edit: (event) => start({ kind: 'edit', seq: event.seq }),
+      edit: (event) => start(editOf(event)),
       remove: (event) => void client.delete(id, event.seq).catch(fail),
       react: (event, emoji, on) => void client.react(id, event.seq, emoji, on).catch(fail),
       pin: (event, on) => void client.pin(id, event.seq, on).catch(fail),
@@ -88,11 +87,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
         copy(imported ? decodeBasic(named) : named, say('message.textCopied'));
       },
       retry: (cmid) => void client.outbox.retry(cmid),
-      discard: (cmid) => void engine.withdraw(cmid),
-      revise: (entry) => void revise(engine, entry).then((post) => {
-        if (post?.thread) openThread(post.thread.root);
-        else if (post?.reply) start({ kind: 'reply', seq: post.reply });
-      }),
+      discard: (cmid) => void client.outbox.withdraw(cmid),
       addPeople: () => onOpen({ what: 'invite', room: id }),
       show: (what, event, anchor) => setShown({ what, event, anchor }),
     };
@@ -102,9 +97,9 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
     const mine = (event: Event) => event.user === getApp().me && messageOf(event) && !threadOnlyRoot(event);
     const pending = [...view.pending.values()].findLast(({ event }) => !threadOnlyRoot(event));
     const event = view.span?.events.findLast((each) => mine(each) && !marksWith(view.room, view.marks, each.seq).deleted);
-    if (pending && !isSuperseded(pending.entry, event)) actions.revise(pending.entry);
-    else if (event) start({ kind: 'edit', seq: event.seq });
-  }, [view, start, actions]);
+    const last = pending && !isSuperseded(pending.entry, event) ? pending.event : event;
+    if (last) actions.edit(last);
+  }, [view, actions]);
 
   return (
     <ActionsContext value={actions}>

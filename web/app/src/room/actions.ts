@@ -1,11 +1,12 @@
 // What can be done with a message, as one value that rows share: it never changes while a room is open.
 
-import type { Entry, Event } from '@hubbub/sdk';
+import type { Event } from '@hubbub/sdk';
 import { createContext, useContext } from 'react';
 
 export interface Actions {
   reply(event: Pick<Event, 'seq'>): void;
   openThread(root: number): void;
+  /** The message may still be in the outbox. */
   edit(event: Event): void;
   remove(event: Event): void;
   react(event: Event, emoji: string, on: boolean): void;
@@ -16,8 +17,6 @@ export interface Actions {
   copy(event: Event): void;
   retry(cmid: string): void;
   discard(cmid: string): void;
-  /** Returns an unsent message to its composer. */
-  revise(entry: Entry): void;
   addPeople(): void;
   /** Opens a panel beside `anchor` about this message. */
   show(what: 'emoji' | 'menu' | 'receipts' | 'edits', event: Event, anchor: DOMRect): void;

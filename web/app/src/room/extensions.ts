@@ -61,9 +61,11 @@ export interface SlotProps extends Record<`menu.${MenuGroup}`, MenuItemProps> {
   authorBadge: { user: UserId; room: RoomId };
   messageFooter: { event: Event; deleted: boolean };
   /** Below a message that is still queued or was refused. */
-  unsentFooter: { entry: Entry };
+  unsentFooter: { entry: Entry; event: Event };
+  /** The files that a sent message waits for. */
+  pendingUploads: { entry: Entry };
   /** `composer` is the draft's key. */
-  composerTray: { composer: string; field: RefObject<HTMLTextAreaElement | null> };
+  composerTray: { composer: string };
   /** Shown while the draft is too long to send. `takeText` removes the excess from the field and returns it. */
   longText: { composer: string; room: RoomId; takeText: () => string };
   composerButton: {
@@ -90,7 +92,7 @@ export interface WrapperProps {
 
 export interface ComposerHooks {
   useHasFiles: (composer: string) => boolean;
-  sendWithFiles: (composer: string, message: OutgoingMessage) => void;
+  sendWithFiles: (room: RoomId, message: OutgoingMessage, composer: string) => Promise<unknown>;
   useCustomEmoji: () => readonly { name: string; pack?: string }[];
 }
 

@@ -1,18 +1,25 @@
 // What the composer is doing. A reply target is part of the draft: it survives switching rooms, reloading and editing another message.
 
+import type { Event } from '@hubbub/sdk';
 import { editKey } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useState } from 'react';
+import { LATER } from '../model/overlay';
 import { REPLIES_ITEM, unsent } from '../model/unsent';
 import { useEngine } from '../model/use';
 
-export type Mode = { kind: 'reply' | 'edit'; seq: number } | null;
+/** `target` is a seq, or the cmid of a message that was unsent when the edit began. */
+export type Mode = { kind: 'reply'; seq: number } | { kind: 'edit'; target: number | string } | null;
+type Reply = Extract<Mode, { kind: 'reply' }>;
 
-const stored = (): Record<string, Mode | undefined> => JSON.parse(localStorage.getItem(REPLIES_ITEM) ?? '{}') as Record<string, Mode>;
+export const editOf = ({ seq, cmid }: Event): NonNullable<Mode> => ({ kind: 'edit', target: seq >= LATER ? cmid : seq });
+
+const stored = (): Record<string, Reply | undefined> => JSON.parse(localStorage.getItem(REPLIES_ITEM) ?? '{}') as Record<string, Reply>;
 
 function editInProgress(composer: string): Mode {
-  const seqOf = (key: string): number => Number(key.split('/').at(-1));
-  const found = unsent.keys().find((key) => key === editKey(composer, seqOf(key)));
-  return found ? { kind: 'edit', seq: seqOf(found) } : null;
+  const prefix = editKey(composer, '');
+  const found = unsent.keys().find((key) => key.startsWith(prefix));
+  const target = found?.slice(prefix.length);
+  return target ? { kind: 'edit', target: Number(target) || target } : null;
 }
 
 export function useMode(room: string): { mode: Mode; start: (mode: NonNullable<Mode>) => void; finish: () => void } {
@@ -26,7 +33,7 @@ export function useMode(room: string): { mode: Mode; start: (mode: NonNullable<M
     [room],
   );
   const finish = useCallback(() => {
-    if (mode?.kind === 'edit') drafts.set(editKey(room, mode.seq), '');
+    if (mode?.kind === 'edit') drafts.set(editKey(room, mode.target), '');
     start(mode?.kind === 'edit' ? (stored()[room] ?? null) : null);
   }, [drafts, mode, room, start]);
   // Another tab has finished the edit or the reply. Otherwise the next message here would overwrite or quote the old one.
@@ -35,7 +42,7 @@ export function useMode(room: string): { mode: Mode; start: (mode: NonNullable<M
     const follow = ({ key, newValue }: StorageEvent): void => {
       const next = stored()[room] ?? null;
       const hasEnded =
-        mode.kind === 'edit' ? !newValue && key?.endsWith(editKey(room, mode.seq)) : key === REPLIES_ITEM && next?.seq !== mode.seq;
+        mode.kind === 'edit' ? !newValue && key?.endsWith(editKey(room, mode.target)) : key === REPLIES_ITEM && next?.seq !== mode.seq;
       if (hasEnded) setMode(next);
     };
     addEventListener('storage', follow);

@@ -6,7 +6,7 @@ import { Boundary } from './Boundary';
 
 let features: readonly Feature[] = [];
 
-export const composerHooks: ComposerHooks = { useHasFiles: () => false, sendWithFiles: () => undefined, useCustomEmoji: () => [] };
+export const composerHooks: ComposerHooks = { useHasFiles: () => false, sendWithFiles: async () => undefined, useCustomEmoji: () => [] };
 
 /** Must be called once, before the first render. Entries appear in the order of `installed`. */
 export function install(installed: readonly Feature[]): void {

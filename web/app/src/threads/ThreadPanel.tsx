@@ -6,19 +6,19 @@ import AssistantDock from '../assistant/Dock';
 import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
 import { roomLabel } from '../model/names';
+import { isSuperseded, LATER } from '../model/overlay';
 import { getApp, useApp } from '../model/state';
 import { useThreadReceipts } from '../model/threadReceipts';
-import { threadKey, useThreads } from '../model/threads';
+import { threadKey } from '../model/threads';
 import { useEngine } from '../model/use';
 import { usePages } from '../model/usePages';
 import { useClosedRoom } from '../model/moderation';
 import { ActionsContext, useActions, type Actions } from '../room/actions';
 import { Composer } from '../room/Composer';
 import { Panels, type Shown } from '../room/Panels';
-import { isSuperseded, revise } from '../room/revise';
 import { TypingLine } from '../room/TypingLine';
 import { useEscape } from '../room/useEscape';
-import { useMode } from '../room/useMode';
+import { editOf, useMode } from '../room/useMode';
 import type { View } from '../room/useRoom';
 import { toastError } from '../rooms/useBusy';
 import { ThreadLevel } from '../notify/ThreadLevel';
@@ -54,13 +54,6 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const { mode, start, finish } = useMode(threadKey(id, root));
   const [shown, setShown] = useState<Shown | null>(null);
   const [broadcast, setBroadcast] = useState(false);
-  const revised = useThreads((threads) => threads.revised?.[threadKey(id, root)]);
-  if (revised?.thread?.broadcast && !broadcast) setBroadcast(true);
-  useEffect(() => {
-    if (!revised) return;
-    if (revised.reply) start({ kind: 'reply', seq: revised.reply });
-    useThreads.setState({ revised: undefined });
-  }, [revised, start]);
   const closed = useClosedRoom(({ room }) => room === id) || (state.encrypted_since !== undefined && !isSecureContext);
   const panel = useRef<HTMLElement>(null);
   useEscape(mode && finish, panel);
@@ -72,14 +65,13 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
     // The composer and the clipboard read a message from the room's log.
     const withLoaded = ({ seq }: Event, then: () => void): void => {
       const known = engine.client.rooms.all.get(id);
-      if (known && eventAt(known.log, seq)) then();
+      if (seq >= LATER || (known && eventAt(known.log, seq))) then();
       else engine.page(id, { around: seq }, root).then(then, toastError);
     };
     return {
       ...roomActions,
       reply: ({ seq }) => start({ kind: 'reply', seq }),
-      edit: (event) => withLoaded(event, () => start({ kind: 'edit', seq: event.seq })),
-      revise: (entry) => void revise(engine, entry),
+      edit: (event) => withLoaded(event, () => start(editOf(event))),
       copy: (event) => withLoaded(event, () => roomActions.copy(event)),
       unreadFrom: (event) => (event.seq === root ? roomActions.unreadFrom(event) : markUnread(event.seq)),
       show: (what, event, anchor) => setShown({ what, event, anchor }),
@@ -89,7 +81,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const editLast = (): void => {
     const pending = pendingReplies(getApp().outbox, id, root, me, thread.replies).at(-1);
     const last = thread.replies.findLast((event) => event.user === me);
-    if (pending && !isSuperseded(pending.entry, last)) actions.revise(pending.entry);
+    if (pending && !isSuperseded(pending.entry, last)) actions.edit(pending.event);
     else if (last) actions.edit(last);
   };
   const [opener] = useState(() => document.activeElement);

@@ -3,11 +3,9 @@
 import type { ReactNode } from 'react';
 import { Link, useRoute } from 'wouter';
 import { Icon } from '../components/Icon';
-import { useFileService } from '../files/service';
 import { usePlain } from '../markdown/usePlain';
 import { copyText } from '../model/clipboard';
 import { fromWire } from '../model/compose';
-import { useCanPublish } from '../model/moderation';
 import { roomLabel } from '../model/names';
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
@@ -24,24 +22,21 @@ export function NotSentNotice(): ReactNode {
   const [, route] = useRoute('/r/:room/:seq?');
   const open = useApp(({ rooms }) => rooms[route?.room ?? '']?.state.room);
   const { root: openRoot } = usePanel();
-  // Uploads are shown by their composer.
-  const hasComposer = useCanPublish(open ?? '');
   const range = useListedRange((state) => state.range);
   const unsent = useUnsent().filter((message) => message.failed);
   // The log changes with every message, and is needed only after a failure.
   const log = useApp(({ rooms }) => (unsent.length > 0 ? rooms[open ?? '']?.log : undefined));
-  const failed = unsent.filter((message) => !(log && message.room === open && isShownIn(message, { log, range, openRoot, hasComposer })));
+  const failed = unsent.filter((message) => !(log && message.room === open && isShownIn(message, { log, range, openRoot })));
   const [first] = failed;
   return first && <Notice message={first} count={failed.length} isOpen={first.room === open && !first.root && !first.target} />;
 }
 
 function Notice({ message, count, isOpen }: { message: UnsentMessage; count: number; isOpen: boolean }): ReactNode {
-  const { room, root, target, text, source } = message;
+  const { room, root, target, text, cmid } = message;
   const engine = useEngine();
-  const { uploads } = useFileService();
   const place = useApp((state) => roomLabel(state, room));
   const line = usePlain({ text, imported: false });
-  const remove = (): void => (Array.isArray(source) ? uploads.cancel(...source) : void engine.withdraw(source.cmid));
+  const remove = (): void => void engine.client.outbox.withdraw(cmid);
   const copy = (): void =>
     void copyText(fromWire(text, getApp().people).text).then(
       () => toast(say('message.textCopied')),

@@ -1,13 +1,13 @@
 // Below a message that is still queued or was refused: why, and what its author can do.
 
 import type { Entry } from '@hubbub/sdk';
-import { useEffect, useState, type MouseEvent, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { Icon, type IconName } from '../components/Icon';
 import { FILE_GONE } from '../files/requireFiles';
 import { useCanPublish } from '../model/moderation';
 import { useApp } from '../model/state';
 import { useActions } from '../room/actions';
-import { revisablePost } from '../room/revise';
+import type { SlotProps } from '../room/extensions';
 import { say } from '../words';
 import { refusal } from '../words/errors';
 import { t } from '../words/features/unsent';
@@ -15,7 +15,7 @@ import { t } from '../words/features/unsent';
 /** While online, every message is queued for a moment, and its row must not change height. */
 const DELAY_MS = 2_000;
 
-export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
+export function UnsentTools({ entry, event }: SlotProps['unsentFooter']): ReactNode {
   const actions = useActions();
   const canPublish = useCanPublish(entry.room);
   const isOffline = useApp(({ awaySince }) => awaySince > 0);
@@ -26,10 +26,6 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
   }, []);
   const failed = entry.state === 'failed';
   if (!failed && !isOffline && !isLate) return null;
-  const edit = ({ currentTarget }: MouseEvent): void => {
-    currentTarget.closest('aside, main')?.querySelector('textarea')?.focus();
-    actions.revise(entry);
-  };
   return (
     <div
       role={failed ? 'alert' : undefined}
@@ -41,19 +37,20 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
       </span>
       <span className="flex flex-wrap gap-2">
         {failed && <Tool icon="retry" label={say('again')} onClick={() => actions.retry(entry.cmid)} />}
-        {canPublish && revisablePost(entry) && <Tool icon="pen" label={say('edit')} onClick={edit} />}
+        {canPublish && <Tool icon="pen" label={say('edit')} onClick={() => actions.edit(event)} />}
         <Tool icon="trash" label={say('delete')} onClick={() => actions.discard(entry.cmid)} />
       </span>
     </div>
   );
 }
 
-function reasonOf({ error }: Entry): string {
-  if (!error) return '';
+/** An upload's error is shown with its file. */
+function reasonOf({ error, uploads }: Entry): string {
+  if (!error || uploads) return '';
   return error.code === FILE_GONE ? t('upload.gone') : refusal(error);
 }
 
-function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: (event: MouseEvent) => void }): ReactNode {
+function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: () => void }): ReactNode {
   return (
     <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs pointer-coarse:min-h-11" onClick={onClick}>
       <Icon name={icon} size={14} className="max-sm:hidden" />

@@ -1,8 +1,6 @@
-// The user's messages that the server has not confirmed, from the outbox and from the upload queue. Pure.
+// The user's messages that the server has not confirmed. Pure.
 
-import { eventAt, fallbackText, type Entry, type OutgoingMessage, type RoomId, type RoomLog } from '@hubbub/sdk';
-import { byMessage, hasFailed } from '../files/byMessage';
-import type { Upload } from '../files/store';
+import { eventAt, fallbackText, type Entry, type RoomId, type RoomLog } from '@hubbub/sdk';
 import { threadOnlyRoot } from '../model/threads';
 
 export interface UnsentMessage {
@@ -15,32 +13,18 @@ export interface UnsentMessage {
   text: string;
   /** It will not be sent unless the user acts, or its upload keeps failing. */
   failed: boolean;
-  source: Entry | Upload[];
+  cmid: string;
 }
 
-function fromEntry(source: Entry): UnsentMessage[] {
-  const { room, act, state } = source;
-  const common = { room, failed: state === 'failed', source };
+function fromEntry({ cmid, room, act, state, uploads }: Entry): UnsentMessage[] {
+  const common = { cmid, room, failed: state === 'failed' || (uploads ?? []).some(({ error }) => error) };
   if (state === 'acked') return [];
   if ('edit' in act) return [{ ...common, target: act.edit.target, text: act.edit.text }];
   if (!('post' in act)) return [];
-  return [{ ...common, root: act.post.thread?.root, text: act.post.text || fallbackText(act.post.attachments ?? []) }];
+  return [{ ...common, root: act.post.thread?.root, text: act.post.text || fallbackText(uploads ?? act.post.attachments ?? []) }];
 }
 
-function fromUploads([{ text, thread }, source]: [OutgoingMessage, Upload[]]): UnsentMessage {
-  return {
-    room: source[0]!.room,
-    root: thread?.root,
-    text: text || fallbackText(source.map(({ file }) => file)),
-    failed: hasFailed(source),
-    source,
-  };
-}
-
-export const unsentMessages = (outbox: readonly Entry[], uploads: readonly Upload[]): UnsentMessage[] => [
-  ...outbox.flatMap(fromEntry),
-  ...[...byMessage(uploads)].map(fromUploads),
-];
+export const unsentMessages = (outbox: readonly Entry[]): UnsentMessage[] => outbox.flatMap(fromEntry);
 
 /** The seqs in the room's list. `to` is infinite while the list is at the head, where pending messages appear. */
 export interface ListedRange {
@@ -53,12 +37,10 @@ interface OpenRoom {
   /** Undefined until the list is drawn. */
   range?: ListedRange;
   openRoot: number | null;
-  hasComposer: boolean;
 }
 
-/** Whether the open room shows one of its unsent messages in its list, its open thread or a composer. */
-export function isShownIn({ root, target, source }: UnsentMessage, { log, range, openRoot, hasComposer }: OpenRoom): boolean {
-  if (Array.isArray(source)) return hasComposer && (root === undefined || root === openRoot);
+/** Whether the open room shows one of its unsent messages in its list or its open thread. */
+export function isShownIn({ root, target }: UnsentMessage, { log, range, openRoot }: OpenRoom): boolean {
   const edited = target === undefined ? null : eventAt(log, target);
   const thread = edited ? threadOnlyRoot(edited) : root;
   if (thread !== undefined) return thread === openRoot;

@@ -29,8 +29,8 @@ const trimHashes = (hashes: number[], confirmed: number): number[] =>
 const merge = (first: string, second: string): string =>
   first.includes(second) ? first : second.includes(first) ? second : `${first}\n${second}`;
 
-/** The key of an edit in progress. `composer` is the key of the room's or thread's own draft. */
-export const editKey = (composer: string, seq: number): string => `${composer}/edit/${seq}`;
+/** The key of an edit in progress. `composer` is the key of the room's or thread's own draft. `target` is a seq, or an unsent cmid. */
+export const editKey = (composer: string, target: number | string): string => `${composer}/edit/${target}`;
 
 /**
  * A draft whose key is a room's ID is shared with the user's other devices, unless the room is encrypted. If two devices have changed it,

@@ -1,13 +1,17 @@
 // What the provider keeps for a client on a web page: its unsent text, and whether its user is reading.
 
 import type { Client } from '../client';
+import { OutboxFiles } from '../outbox-files';
 import { Drafts, editKey } from './drafts';
 import { BrowserOutbox } from './outbox-store';
 import { UserStorage } from './user-storage';
 
+const UPLOADS_CHANGED = 'uploads/changed';
+
 export class PageState {
   private readonly storage: UserStorage;
   readonly drafts: Drafts;
+  readonly files: OutboxFiles;
   /** The lists whose messages are being marked as read. */
   readonly seenLists = new Set<object>();
   private isPersistent = false;
@@ -15,6 +19,7 @@ export class PageState {
   constructor(private readonly client: Client) {
     this.storage = new UserStorage(undefined, client.auth.server);
     this.drafts = new Drafts(this.storage, client);
+    this.files = new OutboxFiles(client);
     let author = client.rooms.me;
     client.on('ready', ({ user }) => {
       // Without persistence the storage is never opened, so it does not notice another user.
@@ -51,12 +56,19 @@ export class PageState {
       storage.erase();
       if (ownsOutbox) client.outbox.clear();
     };
-    // Other tabs take an entry that has left the store for sent. A short-lived item, whose key is the cmid, tells them to drop it.
-    client.outbox.on('withdrawn', (cmid) => {
-      storage.set(cmid, '');
-      storage.set(cmid, undefined);
-    });
-    storage.on('changedElsewhere', (key) => client.outbox.seen(key));
+    // Other tabs are told of a short-lived item.
+    const tellTabs = (key: string): void => {
+      storage.set(key, '');
+      storage.set(key, undefined);
+    };
+    const hasUploads = (): boolean => client.outbox.entries.some(({ uploads }) => uploads);
+    // They would take an entry that has left the store for sent.
+    client.outbox.on('withdrawn', tellTabs);
+    // Only one tab uploads an entry's files, but any can show its failure and retry it.
+    store.on('written', () => hasUploads() && tellTabs(UPLOADS_CHANGED));
+    storage.on('changedElsewhere', (key) =>
+      key === UPLOADS_CHANGED ? hasUploads() && void client.outbox.reload() : client.outbox.seen(key),
+    );
     client.outbox.on('failed', ({ cmid, room, act, at }) => {
       if (!ownsOutbox || at >= attachedAt || 'post' in act) return;
       // The action that would handle this refusal ended with an earlier page.

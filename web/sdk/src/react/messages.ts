@@ -3,9 +3,11 @@
 import { useEffect, useMemo, useSyncExternalStore } from 'react';
 import { PageState } from '../browser/page-state';
 import type { Client } from '../client';
+import { editUnsent } from '../edit-unsent';
 import { messageOf } from '../events';
 import type { Entry } from '../outbox';
 import type { OutgoingMessage, RoomId } from '../types';
+import type { NewUpload } from '../upload-queue';
 import { storeOf, useClient } from './provider';
 import { useShown } from './shown';
 import { NOT_LOADED, Timeline, type TimelineState } from './timeline';
@@ -18,10 +20,15 @@ export interface MessagesOptions {
 
 /** The functions that `useMessages` returns. They keep their identity until the room or the client changes. */
 export interface MessageActions {
-  /** Lists the message as `pending` and sends it, also after a reconnect. Resolves when it is queued; rejects if the outbox is full. */
-  readonly send: (message: string | OutgoingMessage) => Promise<void>;
-  /** Sends the failed message with this `key` again, as a new message with a new key. */
+  /**
+   * Lists the message as `pending` and sends it, also after a reconnect. It keeps its place while `files` are uploaded.
+   * Resolves when it is queued; rejects if the outbox is full.
+   */
+  readonly send: (message: string | OutgoingMessage, files?: readonly NewUpload[]) => Promise<void>;
+  /** Sends the failed message with this `key` again. If the server refused it, it becomes a new message with a new key. */
   readonly retry: (key: string) => Promise<void>;
+  /** Replaces the text of the pending or failed message with this `key`. A pending one keeps its place, and a failed one is retried. */
+  readonly editUnsent: (key: string, text: string) => Promise<void>;
   /** Removes the failed or `queued` message with this `key`. Another pending message may already be stored, and stays. */
   readonly discard: (key: string) => Promise<void>;
   /** Replaces a message's text. The list changes at once; a refusal undoes that, and rejects with a `RequestError`. */
@@ -60,16 +67,14 @@ function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeli
     }
   };
   return {
-    send: async (message) => {
+    send: async (message, files = []) => {
       storeOf(client, OwnMessageReader);
       client.typing(room, false);
-      await client.send(room, typeof message === 'string' ? { text: message } : message);
+      const post = typeof message === 'string' ? { text: message } : message;
+      await (files.length > 0 ? storeOf(client, PageState).files.send(room, post, files) : client.send(room, post));
     },
-    // Unlike `outbox.retry`, a withdrawal notices that another tab has dealt with the message, and tells the other tabs.
-    retry: async (key) => {
-      const failed = outbox.entries.find(({ cmid, state }) => cmid === key && state === 'failed');
-      if (failed && (await outbox.withdraw(key))) await outbox.add(failed.room, failed.act);
-    },
+    retry: (key) => outbox.retry(key),
+    editUnsent: (key, text) => editUnsent(client, room, key, text),
     discard: async (key) => {
       await outbox.withdraw(key);
     },

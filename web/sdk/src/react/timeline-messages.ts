@@ -27,6 +27,8 @@ export interface TimelineMessage extends Readonly<Message> {
   readonly queued?: boolean;
   /** Why a failed message was refused: `code`, `message`, and under slow mode `retryAfterMs`. */
   readonly error?: Entry['error'];
+  /** The files that an unsent message waits for. They become its `attachments`. */
+  readonly uploads?: Entry['uploads'];
   /** Whether the text was edited. */
   readonly edited: boolean;
   /** Whether the message is pinned. */
@@ -108,6 +110,7 @@ function outgoingMessage(entry: Entry, content: Message, me: UserId): TimelineMe
     status: STATUSES[entry.state],
     queued: entry.state === 'queued',
     error: entry.error,
+    ...(entry.uploads && { uploads: entry.uploads }),
     edited: false,
     pinned: false,
     reactions: [],

@@ -1,8 +1,14 @@
 // A small text button.
 
-import type { ReactElement } from 'react';
+import type { MouseEvent, ReactElement } from 'react';
 
-export function Choice({ label, danger, onClick }: { label: string; danger?: boolean; onClick: () => void }): ReactElement {
+interface ChoiceProps {
+  label: string;
+  danger?: boolean;
+  onClick: (event: MouseEvent) => void;
+}
+
+export function Choice({ label, danger, onClick }: ChoiceProps): ReactElement {
   return (
     <button type="button" className={danger ? 'hubbub-choice hubbub-error' : 'hubbub-choice'} onClick={onClick}>
       {label}

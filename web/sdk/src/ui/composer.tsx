@@ -1,11 +1,12 @@
 // The field in which a user writes a message.
 
-import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement } from 'react';
+import { createContext, useContext, useEffect, useRef, useState, type KeyboardEvent, type ReactElement } from 'react';
 import { acceptFiles } from '../browser/dropped-files';
 import { enterSendsByDefault, isSendKey } from '../browser/send-key';
 import type { RequestError } from '../codes';
 import type { Attachment, OutgoingMessage } from '../types';
 import type { UploadOptions } from '../upload';
+import type { NewUpload } from '../upload-queue';
 import { IconButton } from './icon-button';
 import { useSettings } from './root';
 import { FILES_MAX, useUploads, type Upload } from './uploads';
@@ -28,6 +29,9 @@ export interface ComposerProps {
   mayBeEmpty?: boolean;
 }
 
+/** For a message whose files are not all uploaded. Without it, such a message cannot be sent yet. */
+export const SendFilesContext = createContext<((message: OutgoingMessage, files: NewUpload[]) => Promise<unknown>) | undefined>(undefined);
+
 /** Enter sends, except on a touch screen. Files can be chosen, dropped or pasted. A refused message returns to the field. */
 export function Composer({ onSend, onTyping, onUpload, editing, seq, mayBeEmpty }: ComposerProps): ReactElement {
   const { labels } = useSettings();
@@ -45,7 +49,9 @@ export function Composer({ onSend, onTyping, onUpload, editing, seq, mayBeEmpty 
   const attachments = uploads.list.flatMap(({ attachment }) => attachment ?? []);
   // Slow mode does not block the button, because it can last an hour and a moderator can end it sooner.
   const mustWait = retry?.isBusy === true && seconds > 0;
-  const isReady = !mustWait && attachments.length === uploads.list.length && (mayBeEmpty || text.trim() !== '' || attachments.length > 0);
+  const sendFiles = useContext(SendFilesContext);
+  const isUploaded = attachments.length === uploads.list.length;
+  const isReady = !mustWait && (isUploaded || sendFiles !== undefined) && (mayBeEmpty || text.trim() !== '' || uploads.list.length > 0);
 
   const send = (): void => {
     if (!isReady) return;
@@ -53,7 +59,12 @@ export function Composer({ onSend, onTyping, onUpload, editing, seq, mayBeEmpty 
     setRetry(undefined);
     keep?.('');
     field.current?.focus();
-    onSend({ text: text.trim(), ...(attachments.length > 0 && { attachments }) }).then(
+    const message = { text: text.trim() };
+    const sent =
+      sendFiles && !isUploaded
+        ? sendFiles(message, uploads.handOver())
+        : onSend({ ...message, ...(attachments.length > 0 && { attachments }) });
+    sent.then(
       () => uploads.list.forEach(({ key }) => uploads.remove(key)),
       (error: Error) => {
         const { reason, retryAfterMs } = error as Partial<RequestError>;
@@ -137,7 +148,8 @@ export function Composer({ onSend, onTyping, onUpload, editing, seq, mayBeEmpty 
   );
 }
 
-function UploadChip({ upload: { name, progress, attachment, error }, onRemove }: { upload: Upload; onRemove: () => void }): ReactElement {
+function UploadChip({ upload: { file, progress, attachment, error }, onRemove }: { upload: Upload; onRemove: () => void }): ReactElement {
+  const { name } = file;
   const { labels } = useSettings();
   return (
     <div className="hubbub-upload">

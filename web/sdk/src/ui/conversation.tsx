@@ -10,7 +10,8 @@ import { useRoom } from '../react/rooms';
 import { useStreams } from '../react/streams';
 import { useTyping } from '../react/typing';
 import type { MessageStream, OutgoingMessage, RoomId, UserId } from '../types';
-import { Composer as DefaultComposer, type ComposerProps } from './composer';
+import type { NewUpload } from '../upload-queue';
+import { Composer as DefaultComposer, SendFilesContext, type ComposerProps } from './composer';
 import { Header as DefaultHeader } from './header';
 import { ClientFiles, useMemberView } from './member-view';
 import { MessageLog } from './message-log';
@@ -83,9 +84,9 @@ export function ConversationPane(props: PaneProps): ReactElement {
   }, [stored, streams, blocked]);
 
   const scrollToEnd = (): void => scroller.current?.scrollTo({ top: 0 });
-  const send = (message: OutgoingMessage): Promise<void> => {
+  const send = (message: OutgoingMessage, files?: NewUpload[]): Promise<void> => {
     scrollToEnd();
-    return chat.send(message);
+    return chat.send(message, files);
   };
   const upload: ComposerProps['onUpload'] = async (file, options) =>
     (await storeOf(client, ClientFiles).api.upload(room, file, options)).attachment;
@@ -124,7 +125,10 @@ export function ConversationPane(props: PaneProps): ReactElement {
         )}
         {deletion.outcome}
         {restriction === 'blocked' ? <BlockedNotice room={room} /> : restriction && <p className="hubbub-notice">{labels[restriction]}</p>}
-        {rights.post && <Composer onSend={send} onTyping={setTyping} onUpload={rights.attach ? upload : undefined} />}
+        {/* A custom part may replace `onSend` or `onUpload`, which must then see every message and file. */}
+        <SendFilesContext.Provider value={parts.Composer ? undefined : send}>
+          {rights.post && <Composer onSend={send} onTyping={setTyping} onUpload={rights.attach ? upload : undefined} />}
+        </SendFilesContext.Provider>
       </div>
     </RoomContext.Provider>
   );

@@ -30,7 +30,7 @@ function WithName({ user, children }: { user: UserId; children: (name: string) =
 }
 
 export function useMemberView(room: RoomId, rights: Rights, actions: MessageActions, onDelete: (request: Promise<void>) => void): RoomView {
-  const { react, edit, remove, retry, discard } = actions;
+  const { react, edit, remove, retry, discard, editUnsent } = actions;
   const client = useClient();
   const { user: me } = useConnection();
   const blocks = useMemberBlocks();
@@ -42,9 +42,10 @@ export function useMemberView(room: RoomId, rights: Rights, actions: MessageActi
       Buttons: ({ message }) => <Buttons room={room} message={message} />,
       retry,
       discard,
-      revise: async (key, text) => (await client.outbox.withdraw(key)) && storeOf(client, PageState).drafts.restore(room, text),
+      editUnsent,
+      outboxFiles: storeOf(client, PageState).files,
     };
-  }, [client, room, retry, discard]);
+  }, [client, room, retry, discard, editUnsent]);
   return useMemo(
     (): RoomView => ({
       me,

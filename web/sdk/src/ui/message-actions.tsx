@@ -135,7 +135,10 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
               editing={message.text === names ? '' : message.text}
               seq={seq}
               mayBeEmpty={names !== ''}
-              onSend={({ text }) => room.edit(seq, text || names).then(close)}
+              onSend={async ({ text }) => {
+                if ((text || names) !== message.text) await room.edit(seq, text || names);
+                close();
+              }}
             />
           )}
           {step === 'delete' && <Choice danger label={labels.confirmDelete} onClick={remove} />}
@@ -155,7 +158,7 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
 }
 
 /** Takes the focus when it opens. It is outside the log's announcements, because the focus already reads it. */
-function Panel({ label, onClose, children }: { label: string; onClose: () => void; children: ReactNode }): ReactElement {
+export function Panel({ label, onClose, children }: { label: string; onClose: () => void; children: ReactNode }): ReactElement {
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => panel.current?.querySelector<HTMLElement>('textarea, button')?.focus(), []);
   const onKeyDown = (event: KeyboardEvent): void => {

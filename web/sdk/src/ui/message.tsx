@@ -7,13 +7,12 @@ import { fallbackText } from '../fallback-text';
 import { plain } from '../markdown/parse';
 import { Attachment as DefaultAttachment } from './attachment';
 import { Avatar as DefaultAvatar, hueStyle } from './avatar';
-import { Choice } from './choice';
 import { MessageActions } from './message-actions';
 import { Reactions as DefaultReactions } from './reactions';
 import { useRoomView, type DisplayedMessage } from './room';
 import { useSettings } from './root';
 import { Text as DefaultText } from './text';
-import { useRequest } from './use-request';
+import { PendingFile, Unsent } from './unsent';
 
 /** The props of the `Message` part. */
 export interface MessageProps {
@@ -54,6 +53,7 @@ export function Message({ message, quoted, layout, continues, isTabStop }: Messa
         {attachments.map((file) => (
           <Attachment key={file.id} file={file} seq={seq} />
         ))}
+        {member && message.uploads?.map((file) => <PendingFile key={file.index} cmid={message.key} file={file} member={member} />)}
       </div>
       {seq !== null && <MessageActions message={message} seq={seq} isTabStop={isTabStop} describedBy={id} />}
       <Notes message={message} />
@@ -98,41 +98,16 @@ function Byline({ message: { user, own, at, streaming }, layout }: Pick<MessageP
   return <WithName user={user}>{render}</WithName>;
 }
 
-function Notes({
-  message: { key, text, status, queued, error, edited, custom, attachments, reply, thread },
-}: Pick<MessageProps, 'message'>): ReactElement {
+function Notes({ message }: Pick<MessageProps, 'message'>): ReactElement {
   const { labels } = useSettings();
-  const { member, rights } = useRoomView();
-  const { outcome, run } = useRequest();
-  const stream = custom?.['hubbub:stream'] as { outcome?: unknown } | null | undefined;
-  const choices = member && (
-    <>
-      {rights.post && !attachments && !custom && !reply && !thread && (
-        <Choice label={labels.edit} onClick={() => run(member.revise(key, text))} />
-      )}
-      <Choice label={labels.discard} onClick={() => run(member.discard(key))} />
-    </>
-  );
+  const { member } = useRoomView();
+  const stream = message.custom?.['hubbub:stream'] as { outcome?: unknown } | null | undefined;
   return (
     <>
-      {edited && <small className="hubbub-note">{labels.edited}</small>}
+      {message.edited && <small className="hubbub-note">{labels.edited}</small>}
       {stream?.outcome === 'interrupted' && <small className="hubbub-note">{labels.interrupted}</small>}
-      {status === 'pending' && (
-        <small className="hubbub-note hubbub-pending">
-          {labels.sending}
-          {queued && choices}
-        </small>
-      )}
-      {error && member && (
-        <div className="hubbub-note">
-          <span role="alert" className="hubbub-error">
-            {labels.notSent(error)}
-          </span>
-          <Choice label={labels.retry} onClick={() => run(member.retry(key))} />
-          {choices}
-        </div>
-      )}
-      {outcome}
+      {message.own && member && <Unsent message={message} member={member} />}
+      {!member && message.status === 'pending' && <small className="hubbub-note hubbub-pending">{labels.sending}</small>}
     </>
   );
 }

@@ -21,7 +21,7 @@ export function NotSent({ open, onOpen }: { open?: RoomId; onOpen: (room: RoomId
       <span role="alert" className="hubbub-error">
         {labels.unsent(failed.length)}
       </span>
-      <bdi>{plain(text, () => labels.someone) || fallbackText(attachments)}</bdi>
+      <bdi>{plain(text, () => labels.someone) || fallbackText(first.uploads ?? attachments)}</bdi>
       <Choice label={labels.open} onClick={() => onOpen(first.room)} />
       <Choice label={labels.discard} onClick={() => void outbox.withdraw(first.cmid)} />
     </div>

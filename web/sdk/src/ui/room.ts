@@ -4,6 +4,7 @@ import { createContext, useContext, type ComponentType, type ReactNode } from 'r
 import type { Drafts } from '../browser/drafts';
 import type { FileCache } from '../file-cache';
 import type { Reaction } from '../marks';
+import type { OutboxFiles } from '../outbox-files';
 import type { TimelineMessage } from '../react/timeline-messages';
 import type { ReportCategory, UserId } from '../types';
 import type { AttachmentVariant } from '../viewer/rest';
@@ -47,8 +48,8 @@ export interface RoomView {
     Buttons: ComponentType<{ message: DisplayedMessage }>;
     retry: (key: string) => Promise<unknown>;
     discard: (key: string) => Promise<unknown>;
-    /** Returns an unsent message's text to the composer. */
-    revise: (key: string, text: string) => Promise<unknown>;
+    editUnsent: (key: string, text: string) => Promise<unknown>;
+    outboxFiles: OutboxFiles;
   };
 }
 

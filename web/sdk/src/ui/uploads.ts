@@ -1,7 +1,8 @@
 // The files of a message that is being written.
 
 import { useEffect, useRef, useState } from 'react';
-import type { Attachment } from '../types';
+import type { Attachment, FileId } from '../types';
+import type { NewUpload } from '../upload-queue';
 import type { ComposerProps } from './composer';
 
 /** The server's limit for one message. */
@@ -9,7 +10,8 @@ export const FILES_MAX = 10;
 
 export interface Upload {
   key: number;
-  name: string;
+  file: File;
+  id?: FileId;
   /** From 0 to 1. */
   progress: number;
   attachment?: Attachment;
@@ -20,6 +22,8 @@ interface Uploads {
   list: readonly Upload[];
   add: (files: readonly File[]) => void;
   remove: (key: number) => void;
+  /** Stops the uploads, and returns them so that the outbox can continue them. */
+  handOver: () => NewUpload[];
 }
 
 export function useUploads(upload: ComposerProps['onUpload']): Uploads {
@@ -35,8 +39,8 @@ export function useUploads(upload: ComposerProps['onUpload']): Uploads {
     const update = (change: Partial<Upload>): void =>
       setList((all) => all.map((each) => (each.key === key ? { ...each, ...change } : each)));
     controllers.set(key, controller);
-    setList((all) => [...all, { key, name: file.name, progress: 0 }]);
-    upload(file, { signal: controller.signal, onProgress: (bytes) => update({ progress: bytes / (file.size || 1) }) }).then(
+    setList((all) => [...all, { key, file, progress: 0 }]);
+    upload(file, { signal: controller.signal, onProgress: (bytes, id) => update({ id, progress: bytes / (file.size || 1) }) }).then(
       (attachment) => update({ attachment }),
       (error: Error) => update({ error }),
     );
@@ -46,5 +50,9 @@ export function useUploads(upload: ComposerProps['onUpload']): Uploads {
     controllers.delete(key);
     setList((all) => all.filter((each) => each.key !== key));
   };
-  return { list, add: (files) => files.forEach(start), remove };
+  const handOver = (): NewUpload[] => {
+    controllers.forEach((controller) => controller.abort());
+    return list.map(({ file, id }) => ({ file, id }));
+  };
+  return { list, add: (files) => files.forEach(start), remove, handOver };
 }
