@@ -13,6 +13,9 @@ const ROWS: EmojiRow[] = [
   ['❤️‍🔥', 'heart on fire', 'love', 0],
   ['❤️', 'red heart', 'love', 0],
   ['👍', 'Daumen hoch', 'gut thumbs up', 1],
+  ['👏', 'hands clapping', 'clap', 1],
+  ['🙌', 'hands raised', 'hands hooray', 1],
+  ['😍', 'smiling face with heart-eyes', 'love', 0],
   ['🧑‍🚀', 'astronaut', 'rocket space', 1],
   ['🚀', 'rocket', 'space', 5],
 ];
@@ -34,6 +37,9 @@ test.each([
   [' :Heart: ', '❤️'],
   ['tears of joy', '😂'],
   ['thumbs up', '👍'],
+  ['thumbs_up', '👍'],
+  ['heart eyes', '😍'],
+  ['hands', '👏'],
   ['🚀', '🚀'],
   ['\u2764', '❤️'],
 ])('the picker finds "%s"', (typed, emoji) => {

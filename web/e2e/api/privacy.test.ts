@@ -2,6 +2,7 @@
 // @module-tag quick
 
 import { randomBytes } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { fetchErasureReceipt, uuidv7, type ErasureReceipt, type ErasureReceipts, type Page } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
@@ -68,6 +69,14 @@ test("an export has the user's data, also from a room they left, and nobody else
   const erasure = await api.ask<ErasureReceipt>('DELETE', `/v1/server/users/${ann.id}`, key);
   expect(await untilErased(node.url, erasure)).toMatchObject({ requested_by: 'api_key', messages: 4 });
   expect((await fetch(second)).status).toBe(404);
+});
+
+test('an exported profile picture has a file extension', async () => {
+  const cat = await api.person('Cat');
+  const body = await readFile(new URL('../../app/public/icon-192.png', import.meta.url));
+  await fetch(`${node.url}/v1/me/picture`, { method: 'PUT', headers: { authorization: `Bearer ${cat.access}` }, body });
+  const archive = await unzip(await exportData(node.url, cat));
+  expect(Object.keys(archive)).toContainEqual(expect.stringMatching(/\/picture\.(png|jpeg|webp)$/));
 });
 
 test('erasure hands over rooms, removes reactions, frees the name and cannot be reversed', async () => {

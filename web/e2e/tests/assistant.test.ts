@@ -103,4 +103,15 @@ test('a user writes to the assistant directly', async () => {
   (await model.next()).finish('Hello Ann');
   await desktop.message('Hello Ann').waitFor();
   await picture(desktop, 'assistant-direct');
+  expect(await page.getByRole('button', { name: 'Call', exact: true }).count()).toBe(0);
+});
+
+test("the refusal of /summarize is in the user's language", async () => {
+  const group = await ann.group(ben);
+  await ann.update(group, { enabled: false });
+  const german = await Tab.signedIn(browser, node.url, ann.person, { locale: 'de' });
+  await german.enter(group);
+  await german.say('/summarize ');
+  await german.page.getByText('Der Assistent ist in dieser Unterhaltung nicht eingeschaltet.').waitFor();
+  await german.close();
 });

@@ -42,8 +42,13 @@ test('a call rings on every device until one answers, and carries video and audi
   await sees(insecure, 'only over HTTPS');
   await confirm(insecure, 'Close');
 
+  await insecure.page.keyboard.press('Control+k');
+  await insecure.page.getByRole('dialog').waitFor();
   await enterCall(a);
   await Promise.all([sees(a, 'Ringing…'), sees(b, 'Ann is calling'), sees(insecure, 'Ann is calling')]);
+  // A trial click fails while the open dialog covers the button.
+  await button(insecure, 'Decline').click({ trial: true });
+  await picture(insecure, 'call-above-dialog');
   await inspect(b, 'ringing');
   await button(b, 'Answer with video').click();
   await insecure.page.getByText('Ann is calling').waitFor({ state: 'detached' });

@@ -89,6 +89,8 @@ test('a voice note is recorded with its waveform, and keeps playing on another p
   expect([await ann.composer.isVisible(), await button(ann, 'Attach').isVisible()]).toEqual([false, false]);
   await picture(ann, 'files-recording');
   await button(ann, 'Send recording').click();
+  await ben.list.getByRole('group', { name: 'Voice note' }).getByRole('link', { name: 'Download' }).waitFor();
+  await picture(ben, 'files-voice-note');
   // The note is short, and must not end before the test does.
   await ben.page.evaluate(() => addEventListener('loadstart', ({ target }) => Object.assign(target!, { loop: true }), true));
   await button(ben, 'Play').click();

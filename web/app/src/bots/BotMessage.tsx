@@ -3,10 +3,9 @@
 import { RequestError, SYSTEM_USER } from '@hubbub/sdk';
 import { buttonsOf, clickButton, type Button } from '@hubbub/sdk/bots';
 import { useState, type ReactNode } from 'react';
-import { useIsBot } from '../integrations/BotBadge';
 import { useMay } from '../model/moderation';
 import { toast } from '../model/state';
-import { useEngine } from '../model/use';
+import { useEngine, useIsBot, useIsDisabled } from '../model/use';
 import type { MessagePartProps } from '../room/extensions';
 import { toastError } from '../rooms/useBusy';
 import { t } from '../words/features/bots';
@@ -14,6 +13,7 @@ import { t } from '../words/features/bots';
 export default function BotMessage({ event, message }: MessagePartProps): ReactNode {
   const { client } = useEngine();
   const isBot = useIsBot(event.user);
+  const isDisabled = useIsDisabled(event.user);
   const may = useMay(event.room);
   const [isBusy, setBusy] = useState(false);
   if (!isBot && event.user !== SYSTEM_USER) return null;
@@ -37,7 +37,7 @@ export default function BotMessage({ event, message }: MessagePartProps): ReactN
             <button
               key={index}
               type="button"
-              disabled={button.disabled === true || !may('click_button')}
+              disabled={button.disabled === true || isDisabled || !may('click_button')}
               className={`btn max-w-full ${classOf(button)}`}
               onClick={() => click(button)}
             >

@@ -4,6 +4,7 @@ import type { Call, RoomId } from '@hubbub/sdk';
 import { CallsApi } from '@hubbub/sdk/calls';
 import { useEffect, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
+import { AboveDialogs } from '../components/AboveDialogs';
 import { Avatar } from '../components/Avatar';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { toast } from '../model/state';
@@ -29,33 +30,35 @@ export function Incoming({ room, call }: { room: RoomId; call: Call }): ReactNod
     go(`/r/${room}`);
   };
   return (
-    <section className="card call-incoming" aria-label={t('incoming')}>
-      <div role="alert" className="flex items-center gap-3">
-        <ProfileTrigger user={call.started_by} picture>
-          <Avatar id={call.started_by} size={40} />
-        </ProfileTrigger>
-        <div className="min-w-0">
-          <p className="font-semibold wrap-anywhere">{t('isCalling', { name })}</p>
-          {place !== name && (
-            <p dir="auto" className="truncate text-sm text-ink-2">
-              {place}
-            </p>
-          )}
+    <AboveDialogs>
+      <section className="card call-incoming" aria-label={t('incoming')}>
+        <div role="alert" className="flex items-center gap-3">
+          <ProfileTrigger user={call.started_by} picture>
+            <Avatar id={call.started_by} size={40} />
+          </ProfileTrigger>
+          <div className="min-w-0">
+            <p className="font-semibold wrap-anywhere">{t('isCalling', { name })}</p>
+            {place !== name && (
+              <p dir="auto" className="truncate text-sm text-ink-2">
+                {place}
+              </p>
+            )}
+          </div>
         </div>
-      </div>
-      {inCall && <p className="text-sm text-ink-2">{t('leavesOther')}</p>}
-      <EncryptionNote room={room} transport={call.transport} />
-      <div className="flex flex-wrap gap-2">
-        <button type="button" className="btn btn-danger" onClick={decline}>
-          {t('decline')}
-        </button>
-        <button type="button" className="btn btn-accent" onClick={() => answer(false)}>
-          {t('answer')}
-        </button>
-        <button type="button" className="btn btn-accent" onClick={() => answer(true)}>
-          {t('answerVideo')}
-        </button>
-      </div>
-    </section>
+        {inCall && <p className="text-sm text-ink-2">{t('leavesOther')}</p>}
+        <EncryptionNote room={room} transport={call.transport} />
+        <div className="flex flex-wrap gap-2">
+          <button type="button" className="btn btn-danger" onClick={decline}>
+            {t('decline')}
+          </button>
+          <button type="button" className="btn btn-accent" onClick={() => answer(false)}>
+            {t('answer')}
+          </button>
+          <button type="button" className="btn btn-accent" onClick={() => answer(true)}>
+            {t('answerVideo')}
+          </button>
+        </div>
+      </section>
+    </AboveDialogs>
   );
 }

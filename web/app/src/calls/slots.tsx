@@ -1,6 +1,6 @@
 // What the page shows of calls before the user is in one. The rest loads when a call rings or starts.
 
-import type { RoomId, RoomState } from '@hubbub/sdk';
+import { ASSISTANT_USER, type RoomId, type RoomState } from '@hubbub/sdk';
 import { callRecordOf } from '@hubbub/sdk/calls';
 import { useEffect, type ReactNode } from 'react';
 import { useMay } from '../model/moderation';
@@ -44,9 +44,10 @@ export function CallLayer(): ReactNode {
 
 export function CallButton({ room }: { room: RoomState }): ReactNode {
   const hasCall = useCalls(({ states, active }) => Boolean(states[room.room]?.call) || active?.session.room === room.room);
-  const alone = useApp(({ me }) => room.peer === me);
+  const peer = useApp(({ people }) => people[room.peer ?? '']);
+  const nobodyAnswers = useApp(({ me }) => room.peer === me) || room.peer === ASSISTANT_USER || peer?.bot || peer?.disabled;
   const may = useMay(room.room);
-  if (hasCall || alone || !may('call') || room.settings.archived || room.kind === 'workspace') return null;
+  if (hasCall || nobodyAnswers || !may('call') || room.settings.archived || room.kind === 'workspace') return null;
   return (
     <button
       type="button"

@@ -1,4 +1,4 @@
-// One line when the connection is away for more than three seconds, or a new version waits. It lies over the page: nothing moves for it.
+// One line when the connection is away for more than three seconds, or a new version waits. On a wide page it lies over the rest, so nothing moves.
 
 import { useEffect, useState, type ReactNode } from 'react';
 import { useApp } from '../model/state';
@@ -43,9 +43,9 @@ export function Banner() {
   return null;
 }
 
-const PILL = 'flex max-w-xl items-center gap-2 rounded-full border border-line bg-raised px-4 py-2 text-sm shadow-float';
+const PILL = 'flex items-center justify-center gap-2 border-b border-line bg-raised px-4 py-2 text-sm max-lg:flex-1 lg:max-w-xl lg:rounded-full lg:border lg:shadow-float';
 
-/** Below the headers, above everything else; the mouse goes through it. */
+/** Below the headers, above everything else; the mouse goes through it. A narrow page has no free space there, so it gets a row of its own. */
 function Over({ children }: { children: ReactNode }) {
-  return <div className="pointer-events-none fixed inset-x-0 top-16 z-40 flex justify-center px-4">{children}</div>;
+  return <div className="pointer-events-none flex shrink-0 justify-center lg:fixed lg:inset-x-0 lg:top-16 lg:z-40 lg:px-4">{children}</div>;
 }

@@ -1,6 +1,6 @@
 // Matches a local search query against text, ignoring case, accents and some differences of spelling. Pure.
 
-import { searchKey } from '../model/search';
+import { searchKey } from '../model/fold';
 
 const UNSPACED = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}\p{sc=Lao}\p{sc=Khmer}\p{sc=Myanmar}]/u;
 const INNER_HYPHEN = /(?<=\p{L})[-\u2010](?=[\p{L}\p{N}])/gu;

@@ -3,11 +3,11 @@
 import type { ReactNode } from 'react';
 import { numberOf, say } from '../words';
 import { t } from '../words/features/files';
-import { FileCard } from './FileCard';
+import { DownloadLink, FileCard } from './FileCard';
 import { formatDuration } from './format';
 import { MediaIcon } from './MediaIcon';
 import { isCurrent, nextSpeed, seek, toggle, usePlayback, type Note } from './playback';
-import { useFile } from './useFile';
+import { useAttachment } from './useAttachment';
 
 const BARS_MAX = 100;
 
@@ -24,12 +24,13 @@ export function Waveform({ bars, played, children }: { bars: readonly number[]; 
 
 export function VoiceNote(note: Note): ReactNode {
   const { attachment } = note;
-  const gone = useFile(attachment.id) === null;
+  const info = useAttachment(attachment, 0);
   const unplayable = usePlayback((state) => state.unplayable.includes(attachment.id));
-  if (gone || unplayable) return <FileCard attachment={attachment} />;
+  if (info === null || unplayable) return <FileCard attachment={attachment} />;
   return (
     <div className="file-card voice-note" role="group" aria-label={say('upload.voiceNote')}>
       <VoiceControls {...note} />
+      {info && <DownloadLink info={info} />}
     </div>
   );
 }

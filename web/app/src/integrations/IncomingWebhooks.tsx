@@ -37,7 +37,7 @@ export function IncomingWebhooks({ bots }: { bots: readonly Profile[] }): ReactN
           <Row
             key={id}
             icon={<Icon name="link" className="text-ink-3" />}
-            title={names.get(room) ?? room}
+            title={names.get(room) ?? t('incoming.otherRoom')}
             detail={
               <>
                 <ProfileTrigger user={bot} /> · {exactOf(created)}

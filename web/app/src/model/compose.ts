@@ -3,6 +3,7 @@
 import { codeRanges } from '@hubbub/sdk';
 import { personName } from './names';
 import type { State } from './state';
+import { searchKey } from './fold';
 
 /** A name as the composer shows it, with its `@` or `#`, and the token that is sent for it. */
 export interface Pick { label: string; token: string }
@@ -77,16 +78,14 @@ export function completing(text: string, caret: number): { kind: '@' | '#' | ':'
   return { kind: match[1] as '@' | '#' | ':', from: caret - match[2]!.length - 1, query: match[2]!.toLowerCase() };
 }
 
-const folded = (text: string): string => text.toLowerCase().normalize('NFD').replace(/[\u0300-\u036f]/g, '');
-
 /** Values of `score`. */
 export const [SCATTERED, WORD_START, EXACT] = [1, 3, 5];
 
 /** How well a name answers a query, ignoring case and accents; 0: not at all. */
 export function score(typed: string, ...names: string[]): number {
-  const query = folded(typed);
+  const query = searchKey(typed);
   let best = 0;
-  for (const name of names.map(folded)) {
+  for (const name of names.map(searchKey)) {
     if (name === query) best = Math.max(best, 5);
     else if (name.startsWith(query)) best = Math.max(best, 4);
     else if (name.split(/[\s._-]+/).some((word) => word.startsWith(query))) best = Math.max(best, 3);

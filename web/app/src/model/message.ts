@@ -1,6 +1,6 @@
 // What a message says now.
 
-import { messageOf, SYSTEM_USER, type Attachment, type Event, type Marks } from '@hubbub/sdk';
+import { messageOf, SYSTEM_USER, type Attachment, type Event, type Marks, type RoomLog, type UserId } from '@hubbub/sdk';
 import { isEncrypted, useEncryptionHooks } from './encryption';
 
 /** `imported` text uses Slack's markup. An edit replaces it with typed text. */
@@ -26,4 +26,15 @@ export function contentOf(event: Event | null, marks: Marks): Content {
       useEncryptionHooks.getState().reveal?.(event, edit ?? undefined) ?? { text: '…', imported: false, unreadable: true, attachments: [] }
     );
   return { text: edit?.text ?? message?.text ?? '', imported: message?.origin != null && !message.converted && !edit };
+}
+
+/**
+ * History has no deleted messages, so a placeholder stays only while its room is open, whatever this browser has cached. An author keeps
+ * the placeholder of a message that a moderator deleted, because it gives the reason.
+ */
+export function withoutEarlierDeletions(events: readonly Event[], marks: RoomLog['marks'], openedAt: number, me: UserId): Event[] {
+  return events.filter(({ seq, user }) => {
+    const deleted = marks.get(seq)?.deleted;
+    return !deleted || deleted.seq > openedAt || (user === me && deleted.user !== me && deleted.user !== SYSTEM_USER);
+  });
 }

@@ -3,17 +3,17 @@
 import type { Profile } from '@hubbub/sdk';
 import { useEffect, useState } from 'react';
 import { score } from './compose';
+import { searchKey } from './fold';
 import { useEngine } from './use';
 import { useLoad, type Loaded } from './useLoad';
 
 const DEBOUNCE_MS = 120;
 
-export const searchKey = (text: string): string => text.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
 export const queryKey = (query: string): string => searchKey(query.trim().replace(/^[@#]/, ''));
 
-/** 0 means no match. The server folds more letters (ø, ß), so a user in `fromServer` always matches. */
+/** 0 means no match. A user whom the server has found always matches. */
 export const rankPerson = (key: string, person: Profile, fromServer: readonly Profile[] = []): number =>
-  score(key, searchKey(person.display), person.name) || Number(fromServer.some(({ id }) => id === person.id));
+  score(key, person.display, person.name) || Number(fromServer.some(({ id }) => id === person.id));
 
 export function useDebounced(value: string): string {
   const [settled, setSettled] = useState(value);

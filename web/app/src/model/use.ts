@@ -31,6 +31,10 @@ export function useFreshProfile(id: UserId | undefined): Profile | undefined {
   return useApp((state) => (id ? state.people[id] : undefined));
 }
 
+/** Both read the profile that `usePerson` or `useFreshProfile` has loaded. */
+export const useIsBot = (id: UserId | undefined): boolean => useApp((state) => state.people[id ?? '']?.bot === true);
+export const useIsDisabled = (id: UserId | undefined): boolean => useApp((state) => state.people[id ?? '']?.disabled === true);
+
 /** A person's presence, kept up to date while this is mounted. */
 export function useHere(id: UserId | null | undefined): Here | undefined {
   const engine = useEngine();

@@ -3,6 +3,7 @@
 import type { PostingStatus, RoomState } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
 import { useClosedRoom, useDenials, useIsBlocked, useLive } from '../model/moderation';
+import { useIsDisabled } from '../model/use';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
 
@@ -12,9 +13,10 @@ export function PostingGate({ room, children }: { room: RoomState; children: Rea
   const [status, setStatus] = useState<PostingStatus | null>(null);
   useLive(`/v1/rooms/${room.room}/posting`, 'posting', (value: PostingStatus) => setStatus(value), room.role);
   const blocked = useIsBlocked(room.peer);
+  const isPeerDisabled = useIsDisabled(room.peer);
   const limits = status?.exempt ? undefined : status?.limits;
   const denied = status?.denied;
-  const closed = Boolean(blocked || status?.sanction || limits?.announcement_only || denied?.includes('post'));
+  const closed = Boolean(blocked || isPeerDisabled || status?.sanction || limits?.announcement_only || denied?.includes('post'));
   useEffect(() => useDenials.setState({ room: room.room, denied }), [denied, room.room]);
   useEffect(() => useClosedRoom.setState({ room: closed ? room.room : undefined }), [closed, room.room]);
   return (
@@ -24,6 +26,7 @@ export function PostingGate({ room, children }: { room: RoomState; children: Rea
           <PostingNotice
             status={status}
             blocked={blocked ? room.peer : undefined}
+            isPeerDisabled={isPeerDisabled}
             onExpired={() => setStatus(status && { ...status, sanction: undefined })}
           />
         </Boundary>

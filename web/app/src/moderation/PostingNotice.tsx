@@ -14,14 +14,16 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 export default function PostingNotice({
   status,
   blocked,
+  isPeerDisabled,
   onExpired,
 }: {
   status: PostingStatus | null;
   blocked: UserId | undefined;
+  isPeerDisabled: boolean;
   onExpired: () => void;
 }): ReactNode {
   const { sanction, limits } = status ?? {};
-  const isReadOnly = !blocked && !sanction && status?.denied?.includes('post');
+  const isReadOnly = !blocked && !sanction && (isPeerDisabled || status?.denied?.includes('post'));
   const until = sanction?.until;
   useEffect(() => {
     const timer = until ? setTimeout(onExpired, Math.min(until - Date.now(), TIMER_MS_MAX)) : undefined;
@@ -43,7 +45,7 @@ export default function PostingNotice({
         {until
           ? t('timeout.notice', { time: exactOf(until) })
           : isReadOnly
-            ? t('readOnly.notice')
+            ? t(isPeerDisabled ? 'disabled.notice' : 'readOnly.notice')
             : say(sanction ? 'denied.ban' : blocked ? 'denied.ownBlock' : 'denied.announcement')}{' '}
         {sanction?.reason && say('message.reason', { reason: sanction.reason })}
       </p>

@@ -11,7 +11,7 @@ import { ErrorText } from '../components/Form';
 import { Icon } from '../components/Icon';
 import { Popover } from '../components/Popover';
 import { useFileService } from '../files/service';
-import { BotBadge, useIsBot } from '../integrations/BotBadge';
+import { BotBadge } from '../integrations/BotBadge';
 import { openDirectRoom } from '../model/direct';
 import { closeProfile, type OpenCard } from '../model/profileCard';
 import { useApp } from '../model/state';
@@ -34,7 +34,7 @@ type OnOpen = (open: Open | null) => void;
 export default function ProfileCard({ card: { user, anchor, container }, onOpen }: { card: OpenCard; onOpen: OnOpen }): ReactNode {
   const name = usePerson(user);
   const profile = useFreshProfile(user);
-  const isPerson = !useIsBot(user) && user !== ASSISTANT_USER;
+  const isPerson = !profile?.bot && user !== ASSISTANT_USER;
   const { external, workspaces = [] } = useAffiliation(user) ?? {};
   const shared = useApp(({ rooms }) => listOf(workspaces.flatMap((id) => rooms[id]?.state.settings.name ?? [])));
   const { pictures } = useFileService();
@@ -58,7 +58,8 @@ export default function ProfileCard({ card: { user, anchor, container }, onOpen 
                 <bdi>@{profile.name}</bdi>
               </p>
             )}
-            {profile && isPerson && <Presence user={user} />}
+            {profile?.disabled && <p className="text-sm text-ink-2">{say('profile.disabled')}</p>}
+            {profile && isPerson && !profile.disabled && <Presence user={user} />}
           </div>
         </div>
         {profile?.status_text && (
@@ -69,7 +70,7 @@ export default function ProfileCard({ card: { user, anchor, container }, onOpen 
         )}
         {shared && <p className="text-sm text-ink-2">{t('shared', { names: shared })}</p>}
         {external && <p className="rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('outsider.hint')}</p>}
-        {profile && <Actions user={user} callable={isPerson} onOpen={onOpen} />}
+        {profile && !profile.disabled && <Actions user={user} callable={isPerson} onOpen={onOpen} />}
         {profile && reportable && (
           <div className="flex flex-wrap gap-2 *:grow">
             <button type="button" className="btn btn-quiet" onClick={() => setDialog('report')}>

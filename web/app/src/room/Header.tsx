@@ -49,7 +49,8 @@ function Under({ view }: { view: View }) {
   const { kind, settings, peer, room, members } = view.room.state;
   const online = useApp((state) => state.online[room]);
   const here = useHere(kind === 'direct' ? peer : null);
-  const status = useFreshProfile(peer)?.status_text;
+  const { status_text: status, disabled } = useFreshProfile(peer) ?? {};
+  if (disabled) return say('profile.disabled');
   // The assistant has no connection, so its presence would always read as offline.
   if (peer === ASSISTANT_USER) return null;
   if (kind === 'direct') {

@@ -58,7 +58,7 @@ export function MemberList({ view, members, total = members.length, onEnd }: { v
                   <ProfileTrigger user={user} picture nested><Avatar id={user} size={32} dot ring="ring-panel" /></ProfileTrigger>
                   <span className="min-w-0 flex-1">
                     <span className="block truncate font-medium"><PersonName id={user} /></span>
-                    <span dir="auto" className="block truncate text-xs text-ink-2">{people[user]?.status_text}</span>
+                    <span dir="auto" className="block truncate text-xs text-ink-2">{people[user]?.disabled ? say('profile.disabled') : people[user]?.status_text}</span>
                   </span>
                   {role !== 'member' && view.room.state.kind !== 'direct' && <Badge>{say(`role.${role}`)}</Badge>}
                 </button>

@@ -84,9 +84,10 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
             <b dir="auto" className="truncate font-semibold"><ProfileTrigger user={event.user} tabbable={tools}>{name}</ProfileTrigger></b>
             {slot('authorBadge', { user: event.user, room })}
             <time dateTime={new Date(at).toISOString()} title={exactOf(at)} className="shrink-0 text-xs text-ink-3">{clockOf(at)}</time>
-            {pinned && <span className="flex items-center gap-1 text-xs text-accent-text"><Icon name="pin" size={12} />{say('message.pinned')}</span>}
+            {pinned && <PinnedLabel />}
           </header>
         )}
+        {pinned && !first && <PinnedLabel />}
         {reply !== null && <Quote room={room} seq={reply} from={event.seq} />}
         {deleted ? <Tombstone event={event} marks={marks} /> : (
           <div className={`${edit ? 'edited' : ''} ${failed ? 'text-ink-2' : ''}`}>
@@ -108,6 +109,8 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
     </article>
   );
 });
+
+const PinnedLabel = () => <span className="flex items-center gap-1 text-xs text-accent-text"><Icon name="pin" size={12} />{say('message.pinned')}</span>;
 
 function Tombstone({ event, marks }: { event: Event; marks: Marks }) {
   const by = marks.deleted!.user;

@@ -53,7 +53,7 @@ export function userChoices(query: string, { people, members, nonMembers, rooms,
       spoke: speakers.get(person.id) ?? 0,
       member: Number(inside.has(person.id)),
     }))
-    .filter(({ person, rank, spoke, member }) => person.id !== me && rank > 0 && (query !== '' || spoke + member > 0))
+    .filter(({ person, rank, spoke, member }) => person.id !== me && !person.disabled && rank > 0 && (query !== '' || spoke + member > 0))
     .sort((a, b) => b.rank - a.rank || b.spoke - a.spoke || b.member - a.member || a.label.localeCompare(b.label))
     .slice(0, CHOICES_MAX)
     .map(({ person, label, rank }): Choice => ({
@@ -101,6 +101,18 @@ export function channelChoices(query: string, channels: readonly Pick[]): Choice
 export const customEmojiRows = (custom: readonly { name: string; pack?: string }[]): EmojiRow[] =>
   custom.filter(({ pack }) => !pack).map(({ name }) => [`:${name}:`, name, '', -1]);
 
+/** An emoticon such as "_" has no words, and is matched as it is. */
+const wordsOf = (query: string): string[] => query.match(/[^\s_]+/g) ?? [query];
+
+function emojiRank(query: string, label: string, tags: string, codes: readonly string[]): number {
+  const hasWord = (text: string): boolean => ` ${text} `.includes(` ${query} `);
+  // A tag that repeats a word of the label says nothing more, and similar emoji may lack it.
+  const tagRank = hasWord(label.toLowerCase()) ? 0 : hasWord(tags) ? EXACT - 1 : ` ${tags}`.includes(` ${query}`) ? WORD_START : 0;
+  const nameRank = score(query, label, ...codes);
+  // Among emoji with the same tag, the name decides.
+  return Math.max(nameRank, tagRank + nameRank / 10);
+}
+
 /** `query` is in lower case and without colons. Matches that rank below `minRank` are left out. */
 export function emojiChoices(
   query: string,
@@ -108,14 +120,16 @@ export function emojiChoices(
   shortcodes: ShortcodeTable | null,
   { limit = CHOICES_MAX, minRank = WORD_START }: { limit?: number; minRank?: number } = {},
 ): Choice[] {
+  const words = wordsOf(query);
   const names = new Map<string, string[]>();
-  for (const [name, emoji] of shortcodes ?? []) if (name.includes(query)) names.set(emoji, [...(names.get(emoji) ?? []), name]);
+  for (const [name, emoji] of shortcodes ?? []) {
+    if (words.every((word) => name.includes(word))) names.set(emoji, [...(names.get(emoji) ?? []), name]);
+  }
   const choices = rows.flatMap(([symbol, label, tags]) => {
     const codes = names.get(symbol) ?? [];
-    const tagRank = ` ${tags} `.includes(` ${query} `) ? EXACT - 1 : ` ${tags}`.includes(` ${query}`) ? WORD_START : 0;
-    const nameRank = score(query, symbol, label, ...codes);
-    // Among emoji with the same tag, the name decides.
-    const rank = Math.max(nameRank, tagRank + nameRank / 10);
+    const rankOf = (text: string): number => emojiRank(text, label, tags, codes);
+    const byEachWord = words.length > 1 ? Math.min(WORD_START, ...words.map(rankOf)) : 0;
+    const rank = symbol === query ? EXACT : Math.max(rankOf(words.join(' ')), words.length > 1 ? rankOf(words.join('_')) : 0, byEachWord);
     return rank >= minRank ? { key: symbol, label, hint: codes[0] ? `:${codes[0]}:` : '', rank, symbol } : [];
   });
   return best(choices, limit);

@@ -1,10 +1,11 @@
 // Slash commands in the composer. Text that names no command, such as a path, is sent as a message.
 // This is part of the first load, so it calls the two routes without the SDK's integration classes.
 
-import { uuidv7, type RoomId, type SlashCommand, type SlashCommandResult, type SlashCommands, type Thread } from '@hubbub/sdk';
+import { uuidv7, type Ask, type RoomId, type SlashCommand, type SlashCommandResult, type SlashCommands, type Thread } from '@hubbub/sdk';
 import { useCallback, useEffect, useRef, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { Text } from '../markdown/Text';
+import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { say } from '../words';
 import { sentence } from '../words/errors';
@@ -20,6 +21,16 @@ interface Commands {
 }
 
 const NONE: SlashCommand[] = [];
+/** The names of the server's commands, which tell a command from a path while the client is offline. */
+const NAMES_ITEM = 'hubbub.commands';
+
+async function fetchCommands(ask: Ask): Promise<SlashCommand[]> {
+  const { commands } = await ask<SlashCommands>('/v1/commands');
+  localStorage.setItem(NAMES_ITEM, commands.map(({ name }) => name).join(' '));
+  return commands;
+}
+
+const mayBeCommand = (name: string): boolean => localStorage.getItem(NAMES_ITEM)?.split(' ').includes(name) ?? true;
 
 /** `active`: the composer holds a new message that starts with a slash. `newFrom`: the seq at the "New" line. */
 export function useCommands(room: RoomId, thread: Thread | undefined, active: boolean, newFrom: number | null): Commands {
@@ -29,16 +40,21 @@ export function useCommands(room: RoomId, thread: Thread | undefined, active: bo
   const [notice, setNotice] = useState('');
   const attempt = useRef({ text: '', key: '', running: false });
   const load = useCallback(
-    () => ask<SlashCommands>('/v1/commands').then(async ({ commands }) => commands.map((await import('./builtInCommands')).extend)),
+    () => fetchCommands(ask).then(async (commands) => commands.map((await import('./builtInCommands')).extend)),
     [ask],
   );
   useEffect(() => {
     if (active) load().then(setList, () => undefined);
   }, [active, load]);
+  const isConnected = useApp((state) => state.connection === 'open' && !state.awaySince);
+  useEffect(() => {
+    if (isConnected && localStorage.getItem(NAMES_ITEM) === null) fetchCommands(ask).catch(() => undefined);
+  }, [isConnected, ask]);
 
   const intercept: Commands['intercept'] = (text, onRun, onUnknown) => {
     const [, name, rest] = /^\/([\p{L}\p{M}\p{N}_-]+)(?:\s+(.*))?$/su.exec(text) ?? [];
     if (!active || !name) return false;
+    if (!isConnected && !mayBeCommand(name.toLowerCase())) return false;
     if (attempt.current.running) return true;
     // Sending the same text after a failure is a retry, and keeps its idempotency key.
     attempt.current = { text, key: attempt.current.text === text ? attempt.current.key : uuidv7(), running: true };
@@ -48,13 +64,12 @@ export function useCommands(room: RoomId, thread: Thread | undefined, active: bo
       known = (list ?? (await load())).find((each) => each.name === command);
       if (!known) return onUnknown();
       setNotice(t('running', { command }));
-      const prepared = await known.prepare?.(rest ?? '', people);
-      const result = await ask<SlashCommandResult>(`/v1/rooms/${room}/commands`, {
-        method: 'POST',
-        // Opening the room has already moved the read marker past the messages that the user wants summarized.
-        body: { command, text: prepared ?? rest ?? (command === 'summarize' && newFrom ? `from:${newFrom}` : undefined), thread },
-        key: attempt.current.key,
-      });
+      const body = { command, text: (await known.prepare?.(rest ?? '', people)) ?? rest, thread };
+      // Opening the room has already moved the read marker past the messages that the user wants summarized.
+      const from = Number(/\bfrom:(\d+)/.exec(rest ?? '')?.[1]) || (newFrom ?? undefined);
+      const result: SlashCommandResult = known.summarize
+        ? await known.summarize(ask, room, { thread: thread?.root, from }).then(() => ({}))
+        : await ask(`/v1/rooms/${room}/commands`, { method: 'POST', body, key: attempt.current.key });
       attempt.current.text = '';
       setNotice(result.text ?? '');
       onRun();

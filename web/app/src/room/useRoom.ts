@@ -2,7 +2,8 @@
 
 import { eventAt, lastOf, liveSpan, messageOf, spanAt, type Event, type Room, type Span } from '@hubbub/sdk';
 import { isPageSeen } from '@hubbub/sdk/browser';
-import { useCallback, useEffect, useMemo, useRef } from 'react';
+import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
+import { withoutEarlierDeletions } from '../model/message';
 import { pendingMarks, pendingPosts, type Pending } from '../model/overlay';
 import { rowsOf, timeOf, type Row, type Rows } from '../model/rows';
 import { getApp, useApp } from '../model/state';
@@ -40,7 +41,9 @@ export function useRoom(room: Room, asked: number | null) {
   const span = (anchor !== null ? spanAt(log, anchor) : null) ?? log.spans.at(-1) ?? null;
   const atHead = !span || anchor === null || lastOf(span) >= log.head;
   const line = span && firstNew !== null && firstNew >= span.from ? firstNew : null;
-  const rows = useMemo(() => (rowsBefore.current = rowsOf(span?.events ?? [], line, me, rowsBefore.current, log.marks)), [span?.events, line, me, log.marks]);
+  const [openedAt] = useState(() => Math.max(log.head, room.state.head));
+  const events = useMemo(() => withoutEarlierDeletions(span?.events ?? [], log.marks, openedAt, me), [span?.events, log.marks, openedAt, me]);
+  const rows = useMemo(() => (rowsBefore.current = rowsOf(events, line, me, rowsBefore.current, log.marks)), [events, line, me, log.marks]);
   const pending = useMemo(() => {
     const posts = atHead ? pendingPosts(outbox, id, me, (seq) => eventAt(log, seq) !== null) : [];
     const known = new Set(rows.rows.slice(-60).map((row) => row.key));

@@ -4,7 +4,8 @@ import type { ChannelEntry } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { Badge, List, Row } from '../components/List';
-import { queryKey, searchKey } from '../model/search';
+import { searchKey } from '../model/fold';
+import { queryKey } from '../model/search';
 import type { Loaded } from '../model/useLoad';
 import { say } from '../words';
 

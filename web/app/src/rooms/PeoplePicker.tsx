@@ -23,14 +23,14 @@ export function PeoplePicker({ chosen, onChange, outside, self = false }: { self
   const found = useDirectory(query);
   const key = queryKey(query);
   const excluded = new Set([self && key && chosen.length === 0 ? '' : me, ...(members ?? []).map(({ user }) => user), ...chosen.map((person) => person.id)]);
-  const shown = Object.values(people).filter((person) => !excluded.has(person.id)).map((person) => ({ person, rank: key ? rankPerson(key, person, found.data) : 1 }))
+  const shown = Object.values(people).filter((person) => !excluded.has(person.id) && !person.disabled).map((person) => ({ person, rank: key ? rankPerson(key, person, found.data) : 1 }))
     .filter(({ rank }) => rank > 0).sort((a, b) => Number(a.person.id === me) - Number(b.person.id === me) || b.rank - a.rank || a.person.display.localeCompare(b.person.display)).slice(0, SHOWN_MAX).map(({ person }) => person);
   useRoles(outside, shown.map((person) => person.id));
   const emptyText = (): string => {
     if (!key) return t('people.typeHint');
     if (found.error) return sentence(found.error);
     if (!found.data) return t('people.searching');
-    return say(found.data.length > 0 ? 'people.alreadyAdded' : 'people.unmatched', { query });
+    return say(found.data.some(({ disabled }) => !disabled) ? 'people.alreadyAdded' : 'people.unmatched', { query });
   };
   useEffect(() => { document.getElementById(`${id}-${at}`)?.scrollIntoView({ block: 'nearest' }); }, [id, at]);
   const pick = (person: Profile | undefined) => {

@@ -4,7 +4,7 @@ import type { Profile, RoomId, RoomState, UserId } from '@hubbub/sdk';
 import { attentionOf } from '../model/attention';
 import { score } from '../model/compose';
 import { roomName } from '../model/names';
-import { rankPerson, searchKey } from '../model/search';
+import { rankPerson } from '../model/search';
 import type { State } from '../model/state';
 import { say } from '../words';
 
@@ -41,7 +41,7 @@ export function indexRooms({ rooms, people, members, me, workspace }: State, all
         user: peer,
         icon: kind === 'direct' ? 'person' : kind === 'group' ? 'tile' : settings.public ? 'hash' : 'lock',
         unread: attentionOf(room, {}).unread,
-        terms: peer ? [searchKey(name), people[peer]?.name ?? ''] : [searchKey(name)],
+        terms: peer ? [name, people[peer]?.name ?? ''] : [name],
         isAllowed: allows?.(room.state) ?? true,
       };
     });
@@ -67,7 +67,7 @@ export function findDestinations(
   }
   for (const person of query ? Object.values(people) : []) {
     const { id, name, display } = person;
-    if (!settled.has(id))
+    if (!settled.has(id) && !person.disabled)
       add(rankPerson(query, person, fromServer), { name: display || name, note: `@${name}`, user: id, icon: 'person', unread: 0 });
   }
   return byRank.reverse().flat().slice(0, SHOWN_MAX);

@@ -22,7 +22,8 @@ export function ProfileLine({ user }: { user: UserId }): ReactNode {
     profile && (
       <>
         <bdi>@{profile.name}</bdi>
-        {profile.status_text && (
+        {profile.disabled && ` · ${say('profile.disabled')}`}
+        {profile.status_text && !profile.disabled && (
           <>
             {' '}
             · <bdi>{profile.status_text}</bdi>

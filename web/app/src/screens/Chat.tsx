@@ -56,7 +56,7 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
       <Banner />
       {slot('abovePage', {})}
       <Boundary><FilesLayer /></Boundary>
-      <div className="flex min-h-0 flex-1">
+      <div className="relative flex min-h-0 flex-1">
         <div className={`${pageOpen ? 'hidden md:flex' : 'flex'} min-w-0 flex-1 md:flex-none`}>
           <Boundary><Rail onOpen={setOpen} /></Boundary>
           <PaneBoundary><Sidebar onOpen={setOpen} /></PaneBoundary>

@@ -98,6 +98,7 @@ export default {
   'later.due': 'تذكير برسالة ({name}). تجده في النشاط.',
   'retention.notice': 'تختفي الرسائل الجديدة بعد {time}',
   'outsider.label': 'خارجي',
+  'profile.disabled': 'معطَّل',
   'outsider.hint': 'هذا المستخدم ليس في أي من مساحات عملك.',
   'composer.formatting': 'التنسيق',
   'key.shift': 'Shift',

@@ -92,6 +92,7 @@ export default {
   'later.due': 'Erinnerung an eine Nachricht ({name}). Du findest sie unter Aktivität.',
   'retention.notice': 'Neue Nachrichten bleiben {time} sichtbar',
   'outsider.label': 'Extern',
+  'profile.disabled': 'Deaktiviert',
   'outsider.hint': 'Diese Person ist in keinem deiner Arbeitsbereiche.',
   'composer.formatting': 'Formatierung',
   'key.shift': 'Umschalt',

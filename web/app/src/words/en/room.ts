@@ -92,6 +92,7 @@ export default {
   'later.due': 'Reminder about a message ({name}). You can find it under Activity.',
   'retention.notice': 'New messages disappear after {time}',
   'outsider.label': 'External',
+  'profile.disabled': 'Deactivated',
   'outsider.hint': 'This user is in none of your workspaces.',
   'composer.formatting': 'Formatting',
   'key.shift': 'Shift',
