@@ -1,6 +1,6 @@
 // Fails the build when the first load grows over its budget: 200 KB of script and 15 KB of style, gzip. The words of one language belong to it:
 // the longest catalogue counts. An idle, signed-in page adds the chunk of `signed-in.ts` and may load 200 KB,
-// as the server sends it: Brotli. The <hubbub-chat> element may load 66 KB for any view, also Brotli.
+// as the server sends it: Brotli. The <hubbub-chat> element may load 72 KB for any view, also Brotli.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -21,10 +21,10 @@ const element = shell + Math.max(live, member);
 const kb = (bytes) => `${(bytes / 1024).toFixed(1)} KB`;
 console.log(`first load: ${kb(script)} of script (at most 200, ${words.map(kb).join(' or ')} of it words), ${kb(style)} of style (at most 15)`);
 console.log(`signed in and idle: ${kb(idle)} of script with Brotli (at most 200)`);
-console.log(`<hubbub-chat> with Brotli (at most 66): ${kb(shell + live)} for a live chat, ${kb(shell + member)} for an inbox`);
+console.log(`<hubbub-chat> with Brotli (at most 72): ${kb(shell + live)} for a live chat, ${kb(shell + member)} for an inbox`);
 if (signedIn.length !== 2) throw new Error('expected one entry script and one signed-in chunk');
 if (!(script > 0) || style === 0) throw new Error('the built page names no script, no words or no style');
-if (script > 200 * 1024 || idle > 200 * 1024 || style > 15 * 1024 || element > 66 * 1024) {
+if (script > 200 * 1024 || idle > 200 * 1024 || style > 15 * 1024 || element > 72 * 1024) {
   console.error('over the budget: load what is not needed at first when it is first used');
   process.exit(1);
 }

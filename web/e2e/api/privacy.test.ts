@@ -2,10 +2,10 @@
 // @module-tag quick
 
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { fetchErasureReceipt, uuidv7, type ErasureReceipt, type ErasureReceipts, type Page } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
+import { png } from '../src/media';
 import { HubbubNode } from '../src/node';
 import { deleteAccount, exportData, PATIENT, postFile, postMany, untilErased } from '../src/privacy';
 import { unzip } from '../src/unzip';
@@ -73,7 +73,7 @@ test("an export has the user's data, also from a room they left, and nobody else
 
 test('an exported profile picture has a file extension', async () => {
   const cat = await api.person('Cat');
-  const body = await readFile(new URL('../../app/public/icon-192.png', import.meta.url));
+  const body = new Uint8Array(png(64, 64));
   await fetch(`${node.url}/v1/me/picture`, { method: 'PUT', headers: { authorization: `Bearer ${cat.access}` }, body });
   const archive = await unzip(await exportData(node.url, cat));
   expect(Object.keys(archive)).toContainEqual(expect.stringMatching(/\/picture\.(png|jpeg|webp)$/));

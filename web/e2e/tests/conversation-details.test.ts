@@ -47,7 +47,7 @@ test('a name is suggested without its special letters, and an emoji by the words
 test('a pin inside a run has its label, and a placeholder stays only while the room is open', async () => {
   const { room, seqs, tab } = await open(['First', 'Second', 'Third']);
   await tab.message('Third').waitFor();
-  await api.ask('PUT', `/v1/rooms/${room}/pins/${seqs[1]}`, soren);
+  await api.ask('PUT', `/v1/rooms/${room}/messages/${seqs[1]}/pin`, soren);
   await api.ask('DELETE', `/v1/rooms/${room}/messages/${seqs[2]}`, soren);
   await tab.message('Second').getByText('Pinned').waitFor();
   await sees(tab, 'This message was deleted.');

@@ -11,6 +11,7 @@ import { FILE_UNREADABLE, UploadQueue, type NewUpload, type Upload } from './upl
 /** The code of a file whose page ended before the browser had stored its contents. */
 export const FILE_LOST = 'file_lost';
 
+const DETACHED_BYTES_MAX = 10_000_000;
 const LOST: ErrorData = { code: FILE_LOST, message: 'the browser did not keep this file; attach it again' };
 const STALLED: ErrorData = { code: 'unavailable', message: 'the upload keeps failing' };
 
@@ -55,7 +56,7 @@ export class OutboxFiles {
     this.withLock(cmid, async () => {
       if (!(await added.catch(() => undefined))) return undefined;
       if (attachments) return this.queue.forget(files);
-      const contents = files.map(({ file }) => file);
+      const contents = await Promise.all(files.map(({ file }) => detached(file)));
       if (this.waiting(cmid)) this.outbox.store.putFiles?.(cmid, contents).catch(() => undefined);
       return this.upload(cmid);
     });
@@ -178,6 +179,17 @@ export class OutboxFiles {
       return { ...withUploads(entry, []), uploads: undefined, act: { post: withAttachments(entry.act.post, attachments) } };
     });
     this.queue.forget(posted);
+  }
+}
+
+/** A private window stores only a reference to a file on disk, which a later save makes unreadable. */
+async function detached(file: File): Promise<File> {
+  if (file.size > DETACHED_BYTES_MAX) return file;
+  try {
+    return new File([await file.arrayBuffer()], file.name, { type: file.type });
+  } catch {
+    // Its upload reports the error.
+    return file;
   }
 }
 

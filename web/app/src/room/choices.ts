@@ -105,9 +105,9 @@ export const customEmojiRows = (custom: readonly { name: string; pack?: string }
 const wordsOf = (query: string): string[] => query.match(/[^\s_]+/g) ?? [query];
 
 function emojiRank(query: string, label: string, tags: string, codes: readonly string[]): number {
-  const hasWord = (text: string): boolean => ` ${text} `.includes(` ${query} `);
-  // A tag that repeats a word of the label says nothing more, and similar emoji may lack it.
-  const tagRank = hasWord(label.toLowerCase()) ? 0 : hasWord(tags) ? EXACT - 1 : ` ${tags}`.includes(` ${query}`) ? WORD_START : 0;
+  // The label's words count as tags, because only some emoji repeat them there.
+  const words = ` ${label.toLowerCase()} ${tags} `;
+  const tagRank = words.includes(` ${query} `) ? EXACT - 1 : ` ${tags}`.includes(` ${query}`) ? WORD_START : 0;
   const nameRank = score(query, label, ...codes);
   // Among emoji with the same tag, the name decides.
   return Math.max(nameRank, tagRank + nameRank / 10);
