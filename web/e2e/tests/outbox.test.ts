@@ -6,18 +6,19 @@ import { join } from 'node:path';
 import { uuidv7, type Event } from '@hubbub/sdk';
 import type { Browser, WebSocketRoute } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Api } from '../src/api';
+import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, confirm, sees, userMenu } from '../src/controls';
 import { misfits, picture, serious } from '../src/look';
 import { HubbubNode } from '../src/node';
 import { storedRows } from '../src/release/storage';
 
-let node: HubbubNode, browser: Browser, api: Api;
+let node: HubbubNode, browser: Browser, api: Api, admin: Person;
 
 beforeAll(async () => {
   [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
   api = new Api(node.url);
+  admin = await api.person('Admin');
 });
 afterAll(() => Promise.all([browser.close(), node.stop()]));
 
@@ -277,9 +278,9 @@ test('a queued message is edited in place, apart from the draft, and Escape leav
 });
 
 test('a refused caption is corrected, and keeps its file', async () => {
-  const { ann, room, tab, texts } = await start();
+  const { tab, texts } = await start();
   const rules = [{ name: 'Words', kind: 'words', action: 'block', values: ['darn'] }];
-  await api.ask('POST', `/v1/moderation/${room}/rules`, ann, { rules });
+  await api.ask('POST', '/v1/moderation/server/rules', admin, { rules });
   await tab.page.locator('main input[type=file]').setInputFiles({ name: 'log.txt', mimeType: 'text/plain', buffer: Buffer.from('Error') });
   await tab.say('The darn log');
   await tab.message('darn').getByText('Not sent.').waitFor();

@@ -18,6 +18,8 @@ export function ownEvent({ rooms }: Client, room: RoomId, cmid: string): Event |
  */
 export async function editUnsent(client: Client, room: RoomId, cmid: string, text: string): Promise<void> {
   const { outbox } = client;
+  // The page may have just started.
+  await outbox.reload();
   if (await outbox.replaceText(cmid, text)) return;
   const entry = outbox.entries.find((each) => each.cmid === cmid);
   const event = ownEvent(client, room, cmid);

@@ -64,7 +64,8 @@ async function openPage(user: string = 'ann') {
       const uploads = contents.map((content) => ({ file: new File([content], 'file.txt') }));
       const putFiles = vi.spyOn(store, 'putFiles').mockClear();
       const { cmid } = await (uploads.length > 0 ? files.send(ROOM, { text }, uploads) : client.post(ROOM, text));
-      if (uploads.length > 0 && client.connection.state !== 'open') await vi.waitUntil(() => putFiles.mock.settledResults[0]?.type === 'fulfilled');
+      if (uploads.length > 0 && client.connection.state !== 'open')
+        await vi.waitUntil(() => putFiles.mock.settledResults[0]?.type === 'fulfilled');
       return cmid;
     },
   };

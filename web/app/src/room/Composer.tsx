@@ -57,7 +57,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   const saveDraft = useDraft(draftKey, show);
   const hasFiles = composerHooks.useHasFiles(key) && !editing;
   const context = { ...(mode?.kind === 'reply' && { reply: mode.seq }), ...(thread && { thread }) };
-  const [editsCaption, setEditsCaption] = useState(false);
+  const editsCaption = useApp(() => editing && editedMessage(engine.client, id, mode.target).fileNames !== '');
   const mayBeEmpty = editing ? editsCaption : hasFiles;
   const resolving = useRef(false);
   const saving = useRef<Mode>(null);
@@ -66,11 +66,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
 
   useEffect(() => {
     latestMode.current = mode;
-    if (mode?.kind === 'edit') {
-      const edited = editedMessage(engine.client, id, mode.target);
-      setEditsCaption(edited.fileNames !== '');
-      if (!engine.drafts.get(draftKey)) show(edited.text);
-    }
+    if (mode?.kind === 'edit' && !engine.drafts.get(draftKey)) show(editedMessage(engine.client, id, mode.target).text);
     if (mode || matchMedia('(pointer: fine)').matches) field.current?.focus();
     if (mode?.kind === 'edit') requestAnimationFrame(() => field.current?.setSelectionRange(1e6, 1e6));
   }, [mode, id, show, engine, draftKey]);
@@ -202,6 +198,10 @@ function QuotedAuthor({ room, seq }: { room: string; seq: number }) {
 const QuotedLine = ({ room, seq }: { room: string; seq: number }) => useQuoted(room, seq, seq).line;
 
 function UnsentLine({ room, cmid }: { room: string; cmid: string }) {
-  const { text, fileNames } = editedMessage(useEngine().client, room, cmid);
-  return usePlain({ text: text || fileNames, imported: false });
+  const { client } = useEngine();
+  const text = useApp(() => {
+    const edited = editedMessage(client, room, cmid);
+    return edited.text || edited.fileNames;
+  });
+  return usePlain({ text, imported: false });
 }
