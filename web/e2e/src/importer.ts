@@ -36,7 +36,7 @@ export class Importer {
   readonly transfer: TransferApi;
   /** The last room of the last import. */
   events: Event[] = [];
-  private readonly workspace = randomUUID();
+  private readonly workspace = `Import ${randomUUID()}`;
 
   constructor(
     private readonly url: string,

@@ -14,11 +14,14 @@ pub(super) async fn workspace_id(host: &Host, options: &Options, key: &str) -> a
     let derived = ids::workspace(key);
     let Some(id) = options.workspace.as_deref().and_then(|option| option.parse::<RoomId>().ok()) else { return Ok(derived) };
     // An earlier release took the ID for a name, and a rerun must continue there.
-    if host.room(derived).await?.is_some() {
+    if options.new_workspace || host.room(derived).await?.is_some() {
         return Ok(derived);
     }
     let is_workspace = host.room(id).await?.is_some_and(|view| view.kind == RoomKind::Workspace);
-    ensure!(is_workspace && !host.is_deleted(id).await?, "nothing was imported: there is no workspace with the ID {id}");
+    ensure!(
+        is_workspace && !host.is_deleted(id).await?,
+        "nothing was imported: no workspace has the ID {id}. To use it as a name, add --new-workspace"
+    );
     Ok(id)
 }
 
