@@ -30,7 +30,7 @@ pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
         for event in page.events {
             let expected = events.len() as u64 + 1;
             if event.seq != expected {
-                return Err(Error::Hole { room: target.room, due: expected, came: event.seq });
+                return Err(Error::Hole { room: target.room, expected, received: event.seq });
             }
             events.push(event);
         }
@@ -39,7 +39,7 @@ pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
             return Ok(events);
         }
         if page.to < last_seq || page.from > page.to {
-            return Err(Error::Hole { room: target.room, due: last_seq + 1, came: page.from });
+            return Err(Error::Hole { room: target.room, expected: last_seq + 1, received: page.from });
         }
     }
 }

@@ -86,7 +86,7 @@ mod tests {
         let event = ClientEvent::Draft(Draft { id: 4, room: RoomId::default(), text: "new".into() });
         let precondition = Precondition(vec![hash("old")]);
         let bytes = precondition.encode_for_peer(user, connection, &event);
-        let released = PeerMessage::ClientEvent { user, connection, event, beyond: false };
+        let released = PeerMessage::ClientEvent { user, connection, event, is_beyond_head: false };
         assert_eq!(PeerMessage::from_msgpack(&bytes).unwrap(), released);
         assert_eq!(Precondition::from_peer(&bytes), Some(precondition));
         assert_eq!(Precondition::from_peer(&to_msgpack(&released)), None);

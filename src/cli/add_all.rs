@@ -35,7 +35,7 @@ pub async fn add_all(connection: &AdminConnection, file: &Path, sign_in_as: Opti
             return Ok(());
         }
         let sent = users.len();
-        match connection.execute(AdminCommand::EnsureUsers { people: users, sign_in_as: sign_in_as.clone() }).await? {
+        match connection.execute(AdminCommand::EnsureUsers { users, sign_in_as: sign_in_as.clone() }).await? {
             AdminResponse::EnsuredUsers { users } => {
                 for user in users {
                     serde_json::to_writer(&mut out, &user)?;

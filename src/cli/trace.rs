@@ -34,8 +34,8 @@ pub async fn run(command: TraceCommand, config: &Config, json: bool) -> anyhow::
     let minutes = minutes.unwrap_or(DEFAULT_MINUTES);
     let admin_command = match (message, room, user) {
         (Some(message), ..) => AdminCommand::Trace { message: parse_trace_query(&message).map_err(anyhow::Error::msg)? },
-        (None, Some(room), _) => AdminCommand::StartTracing { whose: TraceSubject::Room(room), minutes },
-        (None, None, Some(name)) => AdminCommand::StartTracing { whose: TraceSubject::User(name), minutes },
+        (None, Some(room), _) => AdminCommand::StartTracing { subject: TraceSubject::Room(room), minutes },
+        (None, None, Some(name)) => AdminCommand::StartTracing { subject: TraceSubject::User(name), minutes },
         (None, None, None) => AdminCommand::Traces {},
     };
     let data_dir = &config.node.data_dir;

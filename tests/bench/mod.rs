@@ -191,14 +191,14 @@ async fn every_injected_bug_fails_the_run_and_names_the_message() {
     let process = start(folder.path()).await;
     let node = process.target().node;
     let cases = [
-        (InjectedBug::AckWithoutPersisting, Offending::Lost),
-        (InjectedBug::CommitTwice, Offending::Duplicated),
-        (InjectedBug::DeliverTwice, Offending::Duplicated),
-        (InjectedBug::SwapDeliveries, Offending::Reordered),
-        (InjectedBug::SwapCommits, Offending::Reordered),
-        (InjectedBug::DropDelivery, Offending::Lost),
-        (InjectedBug::LeakEvent, Offending::Unauthorised),
-        (InjectedBug::LeakHistory, Offending::Unauthorised),
+        (InjectedBug::AckWithoutPersisting, ViolationKind::Lost),
+        (InjectedBug::CommitTwice, ViolationKind::Duplicated),
+        (InjectedBug::DeliverTwice, ViolationKind::Duplicated),
+        (InjectedBug::SwapDeliveries, ViolationKind::Reordered),
+        (InjectedBug::SwapCommits, ViolationKind::Reordered),
+        (InjectedBug::DropDelivery, ViolationKind::Lost),
+        (InjectedBug::LeakEvent, ViolationKind::Unauthorised),
+        (InjectedBug::LeakHistory, ViolationKind::Unauthorised),
     ];
     // Two workers cover the case in which sender and recipients belong to different workers.
     let runs = cases.iter().flat_map(|it| [1, 2].map(|workers| (*it, workers))).map(|((bug, kind), workers)| async move {

@@ -282,13 +282,13 @@ async fn request_attachment(
     ctx: &Arc<Connector>,
     user: UserId,
     attachment: Attachment,
-    again: bool,
+    is_reattach: bool,
 ) -> Option<Result<Vec<SessionRoom>, ErrorCode>> {
     let Some(owner) = ctx.router.session_owner(user) else {
-        let response = attach_at_session_owner(ctx, user, attachment, again).await;
+        let response = attach_at_session_owner(ctx, user, attachment, is_reattach).await;
         return Some(response).filter(|response| !matches!(response, Err(ErrorCode::Unavailable)));
     };
-    let request = PeerRequest::Attach { user, connection: attachment.connection, login: attachment.login, again };
+    let request = PeerRequest::Attach { user, connection: attachment.connection, login: attachment.login, is_reattach };
     let mut rooms = ctx.sessions.fetch_rooms(owner, user, &request).await?;
     // The connection may have closed, and its detach may have reached the session owner before this attach.
     if !ctx.presence.has(user, attachment.connection) {
@@ -353,9 +353,14 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
 }
 
 /// Returns `None` if the session is passive.
-fn attach_if_active(ctx: &Connector, user: UserId, attachment: Attachment, again: bool) -> Option<oneshot::Receiver<Vec<SessionRoom>>> {
+fn attach_if_active(
+    ctx: &Connector,
+    user: UserId,
+    attachment: Attachment,
+    is_reattach: bool,
+) -> Option<oneshot::Receiver<Vec<SessionRoom>>> {
     let (reply, response) = oneshot::channel();
-    ctx.sessions.directory.send_if_active(user, SessionMessage::Attach { attachment, again, answer: reply }).then_some(response)
+    ctx.sessions.directory.send_if_active(user, SessionMessage::Attach { attachment, is_reattach, response: reply }).then_some(response)
 }
 
 /// Returns what the client missed in the rooms that it resumes: the events if they are few and readable, otherwise a gap. Fails if the

@@ -258,11 +258,11 @@ impl Reader {
         confirmation: Confirmation,
         messages: &Range<u64>,
     ) -> Option<FetchedTail> {
-        let sure = confirmation == Confirmation::Now;
+        let must_confirm = confirmation == Confirmation::Now;
         let mut tail: Vec<Arc<Event>> = Vec::new();
         loop {
             let after = tail.last().map_or(0, |event| event.seq);
-            let request = PeerRequest::TailExcerpt { room, after, sure, messages: (messages.start, messages.end) };
+            let request = PeerRequest::TailExcerpt { room, after, must_confirm, messages: (messages.start, messages.end) };
             let PeerResponse::Tail { events, more, head } = self.peers.rpc(owner, &request).await? else { return None };
             tail.extend(events.into_iter().map(Arc::new));
             if !more {

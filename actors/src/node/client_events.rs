@@ -121,7 +121,7 @@ impl Node {
                 let message = precondition.encode_for_peer(user, connection, &event);
                 return peers.send_change(owner, TopicChange::Request(Topic::Session(user)), message);
             }
-            let message = PeerMessage::ClientEvent { user, connection, event, beyond: is_beyond_head };
+            let message = PeerMessage::ClientEvent { user, connection, event, is_beyond_head };
             if can_wait { peers.send_soon(owner, &message) } else { peers.send(owner, &message) }
         });
     }

@@ -96,7 +96,7 @@ impl Node {
     ) -> Result<Self, Error> {
         let services = Arc::new(Services::new(ring, peers, config, journal.clone(), records, worker_queues));
         let spawned = Actor::spawn(None, Supervisor, services.clone()).await;
-        spawned.map_err(|error| Error::Slot { slot: 0, why: error.to_string() })?;
+        spawned.map_err(|error| Error::Slot { slot: 0, reason: error.to_string() })?;
         let router = services.router.clone();
         let projected = Box::new(move |slot: SlotId, block| drop(router.slot(slot).cast(SlotMessage::Projected(block))));
         let reader = services.reader.clone();
@@ -125,7 +125,7 @@ impl Node {
             let _ = self.services.router.slot(slot).cast(SlotMessage::WaitUntilServing(sender));
             // A dropped sender means that the slot moved away before it was served.
             let serving = receiver.await.unwrap_or(Ok(()));
-            serving.map_err(|reason| Error::Slot { slot: slot.0, why: reason })?;
+            serving.map_err(|reason| Error::Slot { slot: slot.0, reason })?;
         }
         Ok(())
     }

@@ -70,9 +70,9 @@ impl Node {
     }
 
     /// Traces all messages of a room or user for `for_s` seconds. Returns the number of nodes that started tracing, including this one.
-    pub async fn start_tracing(&self, target: TraceTarget, for_s: u32) -> usize {
-        self.services.subscribers.tracer.start_tracing(target, for_s);
-        let responses = self.call_all(&PeerRequest::StartTracing { whose: target, for_s }).await;
+    pub async fn start_tracing(&self, target: TraceTarget, duration_s: u32) -> usize {
+        self.services.subscribers.tracer.start_tracing(target, duration_s);
+        let responses = self.call_all(&PeerRequest::StartTracing { subject: target, duration_s }).await;
         1 + responses.iter().filter(|(_, response)| *response == PeerResponse::TracingStarted).count()
     }
 

@@ -96,6 +96,6 @@ impl Inbound {
     }
     pub(crate) fn metrics_response(&self, names: &[String]) -> PeerResponse {
         let values = self.on_metrics.get().map_or_else(Vec::new, |read| read(names));
-        PeerResponse::Metrics { figures: values, rooms: self.hot.lock().top(BUSIEST_ROOMS_MAX, now_ms()) }
+        PeerResponse::Metrics { metrics: values, rooms: self.hot.lock().top(BUSIEST_ROOMS_MAX, now_ms()) }
     }
 }

@@ -141,7 +141,7 @@ fn reroute(ctx: &Arc<Inbound>, previous: &Table) -> TableDiff {
     let diff = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());
     // Slots go first, because rooms are waiting for them.
     for slot in &diff.placed {
-        let _ = ctx.router.slot(*slot).cast(SlotMessage::PlacementChanged { before: previous.slots[usize::from(slot.0)].owner });
+        let _ = ctx.router.slot(*slot).cast(SlotMessage::PlacementChanged { previous_owner: previous.slots[usize::from(slot.0)].owner });
     }
     ctx.early.release_ready(ctx);
     if !diff.changed.is_empty() {

@@ -47,7 +47,7 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         // With an older table, this node would not know where the caller's slots have moved.
         PeerRequest::RecentMemberships { .. } if ctx.ring.version() < table => PeerResponse::NotOwner,
         PeerRequest::RecentMemberships { user } => match ctx.reader.memberships_as_session_owner(user).await {
-            Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), named: None },
+            Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), changed_users: None },
             None => PeerResponse::Unavailable,
         },
         PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } | PeerRequest::RoomsAfter { user, .. }
@@ -115,7 +115,7 @@ fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<User
     // The table is read first, so that the served slots and the user list are at least as new as it is.
     let table = ctx.ring.table();
     let local_node = ctx.ring.node();
-    let (mut others, served, named) = ctx.reader.memberships().for_users_with_listing(others.into_iter().chain([user]));
+    let (mut others, served, changed_users) = ctx.reader.memberships().for_users_with_listing(others.into_iter().chain([user]));
     let changes = others.pop().unwrap_or_default();
     let mut total = 0;
     let fitting = others.iter().take_while(|changes| {
@@ -126,8 +126,10 @@ fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<User
     others.truncate(fitting);
     let serves_all = (0..).map(SlotId).zip(&table.slots).all(|(slot, placement)| placement.owner != local_node || served.contains(slot));
     let is_owned_by_caller = |user: &UserId| table.slots[usize::from(ctx.router.session_slot(*user).0)].owner == from;
-    let named = named.filter(|_| serves_all).map(|named| (table.version, named.into_iter().filter(is_owned_by_caller).collect()));
-    PeerResponse::Memberships { changes, others, served: Some(served.0), named }
+    let changed_users = changed_users
+        .filter(|_| serves_all)
+        .map(|changed_users| (table.version, changed_users.into_iter().filter(is_owned_by_caller).collect()));
+    PeerResponse::Memberships { changes, others, served: Some(served.0), changed_users }
 }
 
 /// Maximum receipts in one response. The rest become readable when they are saved, seconds later.

@@ -23,9 +23,9 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
     match need {
         Need::WorkspaceMembers { workspace, users } => {
             // A negative result causes a permanent rejection, so it needs a fresh ownership confirmation by the workspace's owner.
-            let are = reader.are_members(workspace, &users, Confirmation::Recent).await?
+            let are_members = reader.are_members(workspace, &users, Confirmation::Recent).await?
                 || reader.are_members(workspace, &users, Confirmation::Now).await?;
-            Ok(Fact::WorkspaceMembers { workspace, users, are })
+            Ok(Fact::WorkspaceMembers { workspace, users, are_members })
         }
         // Confirms the grant that the slot is served under. A room of an older grant is told that it moved before it gets this fact.
         Need::Ownership => {

@@ -125,8 +125,8 @@ impl Forwards {
                     for requests in frames.by_ref() {
                         metrics().forwarded.increment(requests.len() as u64);
                         let tracer = &ctx.subscribers.tracer;
-                        let followed = tracer.flags_for(requests.iter().map(|request| request.header.cmid));
-                        let message = PeerMessage::Requests { room, requests, followed };
+                        let traced = tracer.flags_for(requests.iter().map(|request| request.header.cmid));
+                        let message = PeerMessage::Requests { room, requests, traced };
                         let is_sent = ctx.peers.send(to, &message);
                         let PeerMessage::Requests { requests, .. } = message else { unreachable!("built above") };
                         if !is_sent {

@@ -278,13 +278,13 @@ impl Core {
                     Some(change) if seq > 0 && self.rooms.marker(room).seq == seq => {
                         self.publish_read(None, room, ReadChange { has_advanced: true, ..change }, effects);
                     }
-                    Some(_) if seq > 0 => effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) }),
+                    Some(_) if seq > 0 => effects.push(Effect::Receipt { room, marker: self.rooms.marker(room) }),
                     Some(_) => {}
                     // A new member's marker precedes the membership.
                     None => self.rooms.load_marker(room, ReadMarker { seq, ordinal, delivered }),
                 }
                 if self.rooms.deliver(room, delivered) {
-                    effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
+                    effects.push(Effect::Receipt { room, marker: self.rooms.marker(room) });
                 }
             }
             Input::MarkerBeyondHead { connection, id, room } => {
@@ -338,7 +338,7 @@ impl Core {
         };
         // A marker from REST is stored first, so a session that activates for it has loaded it without sending a receipt.
         change.has_advanced |= from.is_none() && seq > 0 && self.rooms.marker(room).seq == seq;
-        effects.extend(change.draft_state.clone().map(|left| Effect::SaveDraft { room, left }));
+        effects.extend(change.draft_state.clone().map(|draft_state| Effect::SaveDraft { room, draft_state }));
         from.into_iter().for_each(|connection| acknowledge(connection, id, effects));
         self.publish_read(from, room, change, effects);
     }
@@ -349,7 +349,7 @@ impl Core {
         }
         self.broadcast_marker(from, room, effects);
         if change.has_advanced {
-            effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
+            effects.push(Effect::Receipt { room, marker: self.rooms.marker(room) });
         }
         if !change.mentions.is_empty() {
             effects.push(Effect::ForgetMentions { room, seqs: change.mentions });
@@ -357,10 +357,10 @@ impl Core {
     }
 
     fn handle_unread(&mut self, connection: ConnectionId, id: u32, room: RoomId, from: Option<u64>, effects: &mut Vec<Effect>) {
-        let Some(left) = self.rooms.update_draft_state(room, |left| left.unread_from = from) else {
+        let Some(draft_state) = self.rooms.update_draft_state(room, |draft_state| draft_state.unread_from = from) else {
             return refuse(connection, id, ErrorCode::NotFound, effects);
         };
-        effects.push(Effect::SaveDraft { room, left });
+        effects.push(Effect::SaveDraft { room, draft_state });
         acknowledge(connection, id, effects);
         self.broadcast_marker(None, room, effects);
     }
@@ -372,8 +372,8 @@ impl Core {
         if text.len() > limits::TEXT_BYTES_MAX {
             return refuse(connection, id, ErrorCode::TooLong, effects);
         }
-        let left = self.rooms.update_draft_state(room, |left| left.text.clone_from(&text));
-        effects.extend(left.map(|left| Effect::SaveDraft { room, left }));
+        let draft_state = self.rooms.update_draft_state(room, |draft_state| draft_state.text.clone_from(&text));
+        effects.extend(draft_state.map(|draft_state| Effect::SaveDraft { room, draft_state }));
         acknowledge(connection, id, effects);
         self.connections.broadcast(Some(connection), ServerEvent::Draft(Draft { room, text }), effects);
     }

@@ -102,11 +102,12 @@ fn reattached_connection_gets_the_recent_mentions_that_are_unread() {
 
 #[test]
 fn stored_marker_that_activates_a_session_is_sent_as_a_receipt() {
-    let mark = ReadMarker { seq: 6, ordinal: 6, delivered: 6 };
-    let user_state = schema::peer::UserState { read_markers: vec![(ROOM, mark)], ..Default::default() };
+    let marker = ReadMarker { seq: 6, ordinal: 6, delivered: 6 };
+    let user_state = schema::peer::UserState { read_markers: vec![(ROOM, marker)], ..Default::default() };
     let mut core = Core::new(UserId::default(), 0, Loaded { rooms: [(ROOM, (Role::Member, 5))].into(), user_state, ..Loaded::default() });
     let mut has_receipt = |connection, seq| {
-        handle(&mut core, Input::Read { connection, id: 0, room: ROOM, seq, ordinal: seq }).contains(&Effect::Receipt { room: ROOM, mark })
+        handle(&mut core, Input::Read { connection, id: 0, room: ROOM, seq, ordinal: seq })
+            .contains(&Effect::Receipt { room: ROOM, marker })
     };
     assert_eq!([has_receipt(None, 6), has_receipt(None, 5), has_receipt(Some(CONNECTION), 6)], [true, false, false]);
 }

@@ -58,15 +58,15 @@ impl Sessions {
         }
     }
     /// Sends a read marker to the user's session, wherever it is. `again` marks a resend. Returns false if it could not be sent.
-    pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, again: bool) -> bool {
+    pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, is_resend: bool) -> bool {
         let ReadMarker { seq, ordinal, delivered } = marker;
         if let Some(owner) = self.router.session_owner(user) {
-            return self.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, again, delivered });
+            return self.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered });
         }
         // A session that activates for this finds the marker already stored, and would not report it.
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
         let input =
-            if again { Input::ResentMarker { room, mark: marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
+            if is_resend { Input::ResentMarker { room, marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
         self.send_to_session(user, SessionMessage::Event(input));
         true
     }
@@ -106,9 +106,11 @@ impl Sessions {
         match to_input(connection, event, is_beyond_head) {
             Some(input) if self.handle_passively(user, &input) => {}
             Some(input) => {
-                let owed = input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
-                let owed = owed.map(|owed| owed.with_precondition(precondition).listed(&self.peers, self.ring.node()));
-                self.send_to_session(user, SessionMessage::ClientInput { input, owed });
+                let pending_response =
+                    input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
+                let pending_response = pending_response
+                    .map(|pending_response| pending_response.with_precondition(precondition).listed(&self.peers, self.ring.node()));
+                self.send_to_session(user, SessionMessage::ClientInput { input, pending_response });
             }
             None => metrics().unknown_peer_messages.increment(1),
         }

@@ -123,7 +123,7 @@ async fn repeated_subscribe_requests_share_one_read_and_response() {
     cluster.node(2).take_sent();
     cluster.node(2).node.reader().forget_room(room);
     cluster.store.stall_reads(true);
-    let subscribe = |request_id| cluster.node(1).send(2, &PeerMessage::Subscribe { room, known: None, ask: request_id, view: None });
+    let subscribe = |request_id| cluster.node(1).send(2, &PeerMessage::Subscribe { room, known: None, request_id, view: None });
     (0..5).for_each(|_| subscribe(7));
     tokio::time::sleep(std::time::Duration::from_millis(100)).await; // poll: paused time, until all requests have arrived
     cluster.store.stall_reads(false);

@@ -49,8 +49,8 @@ fn outcome(kind: RoomKind, role: Option<Role>, archived: bool, command: RoomComm
     while let Some(Effect::Fetch { token, need }) = effects.first() {
         let fact = match need {
             Need::WorkspaceMembers { workspace, users } => {
-                let are = !users.contains(&user(OUTSIDER)) && !users.contains(&user(UNKNOWN_USER));
-                Fact::WorkspaceMembers { workspace: *workspace, users: users.clone(), are }
+                let are_members = !users.contains(&user(OUTSIDER)) && !users.contains(&user(UNKNOWN_USER));
+                Fact::WorkspaceMembers { workspace: *workspace, users: users.clone(), are_members }
             }
             Need::Workspace { .. } => {
                 Fact::Workspace { access: schema::authz::Workspace { role: Some(Role::Member), archived: false }, is_workspace: true }

@@ -32,7 +32,7 @@ fn input(line: &str) -> Input {
         "read" => Input::Read { connection: Some(connection_at(1)), id: 1, room: room_at(2), seq: number(3), ordinal: number(4) },
         "hadread" => {
             let delivered = words.get(4).map_or(0, |_| number(4));
-            Input::ResentMarker { room: room_at(1), mark: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
+            Input::ResentMarker { room: room_at(1), marker: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
         }
         "unread" => Input::Unread { connection: connection_at(1), id: 1, room: room_at(2), from: words.get(3).map(|_| number(3)) },
         "draft" => Input::Draft { connection: connection_at(1), id: 1, room: room_at(2), text: words.get(3).copied().unwrap_or("").into() },

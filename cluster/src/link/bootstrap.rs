@@ -31,7 +31,7 @@ pub async fn send_bootstrap_request<T: Transport>(transport: &T, address: &str, 
     let exchange = async {
         let mut stream = transport.dial_bootstrap(address, authority).await?;
         let timeout_ms = RESPONSE_TIMEOUT.as_millis() as u32;
-        write_frame(&mut stream, &Frame::Request { id: 1, table: 0, within_ms: timeout_ms, body }).await?;
+        write_frame(&mut stream, &Frame::Request { id: 1, table: 0, timeout_ms, body }).await?;
         match read_frame(&mut stream, RESPONSE_BYTES_MAX).await? {
             Frame::Response { response: ResponseBody::Done(body), .. } => Ok(body),
             _ => Err(io::Error::new(io::ErrorKind::PermissionDenied, "the peer rejected the connection")),
@@ -51,7 +51,7 @@ pub(super) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, hand
         Ok(Err(_)) => ResponseBody::Refused(Refusal::NotMember),
         Err(_) => ResponseBody::Refused(Refusal::Gone),
     };
-    timeout(IO_TIMEOUT, write_frame(&mut stream, &Frame::Response { id, table: 0, answered: response })).await.unwrap_or(Ok(()))
+    timeout(IO_TIMEOUT, write_frame(&mut stream, &Frame::Response { id, table: 0, response })).await.unwrap_or(Ok(()))
 }
 
 async fn write_frame<S: AsyncWrite + Unpin>(stream: &mut S, frame: &Frame) -> io::Result<()> {

@@ -75,7 +75,7 @@ mod tests {
         let frames = [
             Frame::Ping {},
             Frame::Message { table: 7, body: Bytes::from_static(b"\x00\xff") },
-            Frame::Response { id: u64::MAX, table: 8, answered: ResponseBody::Done(Bytes::from(vec![1; 300])) },
+            Frame::Response { id: u64::MAX, table: 8, response: ResponseBody::Done(Bytes::from(vec![1; 300])) },
         ];
         let mut bytes = Vec::new();
         frames.iter().for_each(|frame| encode(frame, &mut bytes));
@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn the_longest_body_fits_a_frame() {
         let (body, mut bytes) = (Bytes::from(vec![0xff; BODY_BYTES_MAX]), Vec::new());
-        encode(&Frame::Request { id: u64::MAX, table: u64::MAX, within_ms: u32::MAX, body }, &mut bytes);
+        encode(&Frame::Request { id: u64::MAX, table: u64::MAX, timeout_ms: u32::MAX, body }, &mut bytes);
         assert!(bytes.len() <= LENGTH_BYTES + FRAME_BYTES_MAX);
     }
 

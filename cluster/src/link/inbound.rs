@@ -70,7 +70,7 @@ impl Inbound {
             }
             Frame::Request { id, table, timeout_ms, body } if self.handshake_done => {
                 self.reserve(body.len())?;
-                Ok(InboundEvent::Request { id, table, within_ms: timeout_ms, body })
+                Ok(InboundEvent::Request { id, table, timeout_ms, body })
             }
             Frame::Ping {} if self.handshake_done => {
                 self.queue.push_back(Frame::Pong {});
@@ -92,7 +92,7 @@ impl Inbound {
         };
         match refusal {
             Some(reason) => {
-                self.queue.push_back(Frame::Refused { why: reason });
+                self.queue.push_back(Frame::Refused { reason });
                 self.closing = true;
                 InboundEvent::Nothing
             }
@@ -130,7 +130,7 @@ impl Inbound {
             self.response_bytes += body.len();
             self.closing |= self.response_bytes > self.response_bytes_max;
         }
-        self.queue.push_back(Frame::Response { id, table: self.table, answered: response });
+        self.queue.push_back(Frame::Response { id, table: self.table, response });
     }
 
     /// Moves about `bytes_max` of queued frames into `frames`. Returns `false` if the connection must close after sending them.

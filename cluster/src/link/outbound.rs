@@ -198,7 +198,7 @@ impl<T> Outbound<T> {
         self.next_id += 1;
         self.queue_bytes += body.len();
         self.pending.insert(id, (waiter, now_ms + u64::from(timeout_ms)));
-        self.queue.push_back(Frame::Request { id, table: self.table, within_ms: timeout_ms, body });
+        self.queue.push_back(Frame::Request { id, table: self.table, timeout_ms, body });
         Ok(())
     }
 
@@ -389,7 +389,7 @@ mod tests {
                 core.send(Bytes::from_static(b"later")).unwrap();
             }
             assert!(!tick(&mut core, 70_000).unwrap().contains(&Frame::Ping {}));
-            core.handle_frame(Frame::Response { id: 1, table: 0, answered: ResponseBody::Done(Bytes::new()) }, 70_001).unwrap();
+            core.handle_frame(Frame::Response { id: 1, table: 0, response: ResponseBody::Done(Bytes::new()) }, 70_001).unwrap();
             assert_eq!(tick(&mut core, 71_001).unwrap().len(), usize::from(has_later_message));
             assert_eq!(core.is_idle_allowed(), !has_later_message);
         }

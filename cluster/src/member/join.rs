@@ -164,11 +164,11 @@ impl LinkHandler for ClusterLaneHandler {
         let files = self.files.clone();
         let lifetime = self.certificate_lifetime;
         tokio::spawn(async move {
-            let refused = |error: Error| BootstrapResponse::Refused { why: error.to_string() };
+            let refused = |error: Error| BootstrapResponse::Refused { reason: error.to_string() };
             let response = match (JoinRequest::from_bytes(&body), MembershipQuery::from_bytes(&body)) {
                 (Ok(join_request), _) => admit(&membership, &files, join_request, lifetime).await.unwrap_or_else(refused),
                 (_, Ok(query)) => query.respond(&membership).map_or_else(wrong_cluster, BootstrapResponse::Membership),
-                _ => BootstrapResponse::Refused { why: "incompatible node version; run the same release on both nodes".into() },
+                _ => BootstrapResponse::Refused { reason: "incompatible node version; run the same release on both nodes".into() },
             };
             let _ = answer.send(encode(&response).into());
         });
@@ -176,7 +176,7 @@ impl LinkHandler for ClusterLaneHandler {
 }
 
 fn wrong_cluster() -> BootstrapResponse {
-    BootstrapResponse::Refused { why: "this node belongs to a different cluster".into() }
+    BootstrapResponse::Refused { reason: "this node belongs to a different cluster".into() }
 }
 
 async fn admit(

@@ -229,11 +229,11 @@ impl Membership {
     /// Requests a grant above the store's `epoch` for a local slot. Returns `false` if the slot has moved or already has such a grant.
     pub async fn raise_grant(&self, slot: SlotId, epoch: u64) -> Result<bool, Error> {
         let state = self.state();
-        let above = epoch >> 16;
-        if state.slot(slot).is_none_or(|placement| placement.owner != self.node() || placement.grant > above) {
+        let highest_grant = epoch >> 16;
+        if state.slot(slot).is_none_or(|placement| placement.owner != self.node() || placement.grant > highest_grant) {
             return Ok(false);
         }
-        match self.commit(Command::RaiseGrant { slot, owner: self.node(), above }).await {
+        match self.commit(Command::RaiseGrant { slot, owner: self.node(), highest_grant }).await {
             Ok(()) => Ok(true),
             Err(Error::Refused(Refusal::Stale)) => Ok(false),
             Err(error) => Err(error),

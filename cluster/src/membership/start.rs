@@ -47,7 +47,7 @@ impl RaftStorage {
     /// Opens this node's private directory, creating it if needed. Must be called in the runtime that membership will run in.
     pub fn open(dir: &Path) -> Result<Self, Error> {
         let file = dir.join(RAFT_FILE);
-        let open_error = |error: std::io::Error| raft::Error::Open { path: file.display().to_string(), why: error.to_string() };
+        let open_error = |error: std::io::Error| raft::Error::Open { path: file.display().to_string(), reason: error.to_string() };
         std::fs::create_dir_all(dir).map_err(open_error)?;
         let (disk, stored) = Disk::open(&file)?;
         let (writer, writer_task) = Writer::spawn(disk);
@@ -163,7 +163,7 @@ impl Membership {
         // This is the only voter, so it need not wait for the election timeout.
         raft.trigger().elect().await.map_err(|error| stopped(&error))?;
         let command =
-            Command::Bootstrap { cluster: self.inner.identity.cluster, node: FOUNDER, spec, slots, above: self.inner.grant_floor };
+            Command::Bootstrap { cluster: self.inner.identity.cluster, node: FOUNDER, spec, slots, highest_grant: self.inner.grant_floor };
         match self.propose(command).await? {
             Outcome::Active { incarnation } => {
                 self.inner.incarnation.store(incarnation, std::sync::atomic::Ordering::Release);

@@ -66,7 +66,7 @@ fn describe_error(error: &DatabaseError) -> String {
 impl Disk {
     /// Creates the file if it is missing. Fails if another process has it open.
     pub fn open(path: &Path) -> Result<(Self, Stored), Error> {
-        let open_error = |reason: String| Error::Open { path: path.display().to_string(), why: reason };
+        let open_error = |reason: String| Error::Open { path: path.display().to_string(), reason };
         if !path.exists() {
             Self::create(path).map_err(open_error)?;
         }
@@ -92,7 +92,7 @@ impl Disk {
     #[cfg(test)]
     pub fn open_on(backend: impl redb::StorageBackend) -> Result<(Self, Stored), Error> {
         let opened = Database::builder().create_with_backend(backend);
-        Self::load(opened.map_err(|error| Error::Open { path: "in memory".into(), why: error.to_string() })?)
+        Self::load(opened.map_err(|error| Error::Open { path: "in memory".into(), reason: error.to_string() })?)
     }
 
     fn load(database: Database) -> Result<(Self, Stored), Error> {

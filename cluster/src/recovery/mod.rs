@@ -195,9 +195,9 @@ impl State {
         self.delay.record(now_ms);
         self.late_peers.expire(now_ms);
         self.window.on_sample(match self.delay.latest_ms() {
-            LATE_MS.. => Late::ThisNode,
-            _ if self.late_peers.are_many() => Late::ManyPeers,
-            _ => Late::FewPeers,
+            LATE_MS.. => Lag::ThisNode,
+            _ if self.late_peers.are_many() => Lag::ManyPeers,
+            _ => Lag::FewPeers,
         });
     }
 }

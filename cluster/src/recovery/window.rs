@@ -86,7 +86,7 @@ pub struct Window<T> {
 impl<T> Default for Window<T> {
     fn default() -> Self {
         let lanes = Work::ALL.map(|_| Lane { waiting: BTreeMap::new(), running: BTreeMap::new(), used: 0 });
-        Self { lanes, limit: LIMIT_INITIAL, late: Late::FewPeers, last_ticket: 0 }
+        Self { lanes, limit: LIMIT_INITIAL, late: Lag::FewPeers, last_ticket: 0 }
     }
 }
 
@@ -108,7 +108,7 @@ impl<T> Window<T> {
         let Some(Running { cost, started_ms }) = lane.running.remove(&number) else { return };
         lane.used -= cost;
         // Cheap work of one kind says nothing about the cost of another kind that is waiting.
-        if self.late != Late::ThisNode && now_ms <= started_ms + PROMPT_MS && !lane.waiting.is_empty() {
+        if self.late != Lag::ThisNode && now_ms <= started_ms + PROMPT_MS && !lane.waiting.is_empty() {
             self.limit = (self.limit + 1).min(LIMIT_MAX);
         }
     }
@@ -137,9 +137,9 @@ impl<T> Window<T> {
         // A limit that is not in use is no longer known to be safe.
         let limit = self.limit.min(LIMIT_INITIAL.max(2 * used));
         self.limit = match late {
-            Late::ThisNode => (limit / 2).max(LIMIT_MIN),
+            Lag::ThisNode => (limit / 2).max(LIMIT_MIN),
             // Gently, so that prompt completions outweigh peers on which little of the work depends.
-            Late::ManyPeers if limit >= LIMIT_LATE_PEERS => limit - limit / 8,
+            Lag::ManyPeers if limit >= LIMIT_LATE_PEERS => limit - limit / 8,
             _ if limit < LIMIT_INITIAL || (self.has_waiting() && limit < LIMIT_UNPROVEN_MAX) => limit + 1,
             _ => limit,
         };
@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn every_kind_has_a_share_of_the_smallest_window() {
         let mut window = Window::default();
-        (0..10).for_each(|_| window.on_sample(Late::ThisNode));
+        (0..10).for_each(|_| window.on_sample(Lag::ThisNode));
         Work::ALL.into_iter().for_each(|work| drop(enter(&mut window, work, 100)));
         let started = start(&mut window, 0);
         assert_eq!(Work::ALL.map(|work| started.iter().filter(|other| **other == work).count()), [4, 32, 4, 1, 1, 1]);
@@ -200,7 +200,7 @@ mod tests {
     fn stuck_work_widens_the_window_less_while_many_peers_are_late() {
         let mut window = Window::default();
         let tickets = enter(&mut window, Work::Sync, 1_000);
-        for (late, expected) in [(Late::ManyPeers, LIMIT_LATE_PEERS), (Late::FewPeers, LIMIT_UNPROVEN_MAX)] {
+        for (late, expected) in [(Lag::ManyPeers, LIMIT_LATE_PEERS), (Lag::FewPeers, LIMIT_UNPROVEN_MAX)] {
             for _ in 0..500 {
                 start(&mut window, 0);
                 window.on_sample(late);
@@ -208,7 +208,7 @@ mod tests {
             assert_eq!(window.lanes[Work::Sync as usize].used, expected);
         }
         tickets.into_iter().for_each(|ticket| window.leave(ticket, 0));
-        window.on_sample(Late::FewPeers);
+        window.on_sample(Lag::FewPeers);
         assert_eq!(window.limit, LIMIT_INITIAL, "the next storm starts small");
     }
 
@@ -234,7 +234,7 @@ mod tests {
             let delay_ms = (busy_until_us / 1_000).saturating_sub(now_ms);
             longest_ms = longest_ms.max(delay_ms);
             if now_ms % 40 == 0 {
-                window.on_sample(if delay_ms >= 50 { Late::ThisNode } else { Late::FewPeers });
+                window.on_sample(if delay_ms >= 50 { Lag::ThisNode } else { Lag::FewPeers });
             }
         }
         (now_ms, longest_ms)

@@ -112,9 +112,9 @@ fn handshake_rejects_a_wrong_node_or_unsupported_version() {
         assert!(!core.take_frames(usize::MAX, &mut frames), "the connection should close");
         frames
     };
-    assert_eq!(rejection(hello(VersionRange::SUPPORTED, 3)), [Frame::Refused { why: Refusal::NotMember }]);
+    assert_eq!(rejection(hello(VersionRange::SUPPORTED, 3)), [Frame::Refused { reason: Refusal::NotMember }]);
     let newer = VersionRange { oldest: VersionRange::SUPPORTED.newest + 1, newest: VersionRange::SUPPORTED.newest + 2 };
-    assert_eq!(rejection(hello(newer, 1)), [Frame::Refused { why: Refusal::Version }]);
+    assert_eq!(rejection(hello(newer, 1)), [Frame::Refused { reason: Refusal::Version }]);
 }
 
 #[test]

@@ -10,7 +10,7 @@ fn spec(address: &str) -> Spec {
 /// Nodes 1 and 3, both active.
 fn two_nodes() -> State {
     let mut state = State::default();
-    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("a"), slots: 4, above: 0 });
+    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("a"), slots: 4, highest_grant: 0 });
     state.apply(3, &Command::Join { spec: spec("b") });
     state.apply(4, &Command::Activate { node: NodeId(3), spec: spec("b"), above: 0 });
     state

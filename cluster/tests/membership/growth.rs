@@ -45,9 +45,9 @@ async fn concurrent_joins_get_distinct_ids() {
 async fn late_joiner_receives_a_snapshot_after_compaction() {
     let mut cluster = TestCluster::with_nodes(1).await;
     let first = cluster.nodes["n1"].clone();
-    for above in 0..1_500 {
+    for highest_grant in 0..1_500 {
         let slot = schema::SlotId(1);
-        first.propose(cluster::Command::RaiseGrant { slot, owner: first.node(), above }).await.unwrap();
+        first.propose(cluster::Command::RaiseGrant { slot, owner: first.node(), highest_grant }).await.unwrap();
     }
     cluster.join("n2").await;
     cluster.wait_until("both nodes have the same state", |cluster| cluster.all_agree(|_| true)).await;

@@ -24,7 +24,7 @@ struct Leader {
 impl Leader {
     fn of(count: u64) -> Self {
         let mut state = State::default();
-        state.apply(1, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("1"), slots: 4, above: 0 });
+        state.apply(1, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("1"), slots: 4, highest_grant: 0 });
         for node in 2..=count {
             state.apply(node, &Command::Join { spec: spec(&node.to_string()) });
         }

@@ -54,7 +54,7 @@ async fn the_ring_follows_the_state() {
     let ring = node.ring();
     assert!(ring.is_local(schema::SlotId(3)));
     let mut watch = node.watch();
-    node.propose(cluster::Command::RaiseGrant { slot: schema::SlotId(3), owner: NodeId(1), above: 500 }).await.unwrap();
+    node.propose(cluster::Command::RaiseGrant { slot: schema::SlotId(3), owner: NodeId(1), highest_grant: 500 }).await.unwrap();
     watch.wait_for(|state| state.slots[3].grant > 500).await.unwrap();
     while ring.placement(schema::SlotId(3)).grant <= 500 {
         tokio::task::yield_now().await;
@@ -112,8 +112,8 @@ async fn cluster_that_grew_from_a_sleeping_node_is_stable_and_fails_over() {
 async fn restart_resumes_from_the_snapshot_after_compaction() {
     let mut cluster = TestCluster::with_nodes(1).await;
     let node = cluster.nodes["n1"].clone();
-    for above in 0..1_300 {
-        node.propose(cluster::Command::RaiseGrant { slot: schema::SlotId(0), owner: NodeId(1), above }).await.unwrap();
+    for highest_grant in 0..1_300 {
+        node.propose(cluster::Command::RaiseGrant { slot: schema::SlotId(0), owner: NodeId(1), highest_grant }).await.unwrap();
     }
     let (before, log) = (node.state().slots[0].grant, node.status().log);
     drop(node);

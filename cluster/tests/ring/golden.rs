@@ -11,12 +11,12 @@ fn samples() -> Vec<(&'static str, Vec<u8>)> {
     let bytes = |command: Command| rmp_serde::to_vec_named(&command).unwrap();
     let outcome = |outcome: Outcome| rmp_serde::to_vec_named(&outcome).unwrap();
     let mut state = State::default();
-    state.apply(2, &Command::Bootstrap { cluster: 1 << 100, node: NodeId(1), spec: spec.clone(), slots: 4, above: 9 });
+    state.apply(2, &Command::Bootstrap { cluster: 1 << 100, node: NodeId(1), spec: spec.clone(), slots: 4, highest_grant: 9 });
     state.apply(3, &Command::Join { spec: spec.clone() });
     state.apply(4, &Command::Activate { node: NodeId(3), spec: spec.clone(), above: 0 });
     state.apply(5, &Command::BeginMove { slot: SlotId(2), to: NodeId(3) });
     vec![
-        ("found", bytes(Command::Bootstrap { cluster: 1 << 100, node, spec: spec.clone(), slots: 256, above: 9 })),
+        ("found", bytes(Command::Bootstrap { cluster: 1 << 100, node, spec: spec.clone(), slots: 256, highest_grant: 9 })),
         ("join", bytes(Command::Join { spec: spec.clone() })),
         ("invite", bytes(Command::Invite { invite: [9; 32] })),
         ("admit", bytes(Command::Admit { invite: [9; 32], spec: spec.clone() })),
@@ -31,7 +31,7 @@ fn samples() -> Vec<(&'static str, Vec<u8>)> {
         ("end_moves", bytes(Command::EndMoves { moves: vec![(slot, node)] })),
         ("pace", bytes(Command::SetMoveLimit { moves_in_flight: 300 })),
         ("assign", bytes(Command::Assign { from: node, slots: vec![(slot, NodeId(2))] })),
-        ("raise", bytes(Command::RaiseGrant { slot, owner: node, above: 9 })),
+        ("raise", bytes(Command::RaiseGrant { slot, owner: node, highest_grant: 9 })),
         ("done", outcome(Outcome::Done)),
         ("joined", outcome(Outcome::Joined { node, cluster: 5 })),
         ("active", outcome(Outcome::Active { incarnation: 6 })),

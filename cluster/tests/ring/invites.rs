@@ -7,7 +7,7 @@ use cluster::{Command, NodeId, Outcome, Refusal, Spec, State};
 fn invitation_admits_one_node_and_allows_retries_until_activation() {
     let mut state = State::default();
     let spec = |address: &str| Spec { address: address.into(), zone: String::new(), weight: 1, ..Spec::default() };
-    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("a"), slots: 4, above: 0 });
+    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec("a"), slots: 4, highest_grant: 0 });
     let admit = |invite, address| Command::Admit { invite: [invite; 32], spec: spec(address) };
     let refused = Outcome::Refused(Refusal::NotInvited);
     assert_eq!(state.apply(3, &admit(7, "b")), refused);
@@ -26,7 +26,7 @@ fn invitation_admits_one_node_and_allows_retries_until_activation() {
 fn oldest_invitations_are_dropped_over_the_limit() {
     let mut state = State::default();
     let spec = Spec { address: "a".into(), zone: String::new(), weight: 1, ..Spec::default() };
-    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec.clone(), slots: 4, above: 0 });
+    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec.clone(), slots: 4, highest_grant: 0 });
     for n in 0..=INVITES_MAX as u8 {
         state.apply(3 + u64::from(n), &Command::Invite { invite: [n; 32] });
     }
@@ -40,7 +40,7 @@ fn certificate_is_trusted_if_recorded_or_the_node_is_too_new() {
     let mut state = State::default();
     let spec = |byte| Spec { address: "a".into(), zone: String::new(), weight: 1, fingerprint: [byte; 32], ..Spec::default() };
     assert!(state.trusts(NodeId(1), [9; 32]), "an empty state relies on the CA alone");
-    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec(1), slots: 4, above: 0 });
+    state.apply(2, &Command::Bootstrap { cluster: 1, node: NodeId(1), spec: spec(1), slots: 4, highest_grant: 0 });
     state.apply(5, &Command::Join { spec: spec(0) });
     assert!(state.trusts(NodeId(1), [1; 32]) && !state.trusts(NodeId(1), [2; 32]));
     assert!(state.trusts(NodeId(5), [3; 32]), "the node has not activated");

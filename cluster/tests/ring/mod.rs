@@ -26,7 +26,7 @@ impl TestLog {
     /// A cluster in which node 1 owns every slot.
     pub fn founded(slots: u16) -> Self {
         let mut log = Self::empty();
-        let founded = log.apply(Command::Bootstrap { cluster: 9, node: NodeId(1), spec: spec("n1:1"), slots, above: 0 });
+        let founded = log.apply(Command::Bootstrap { cluster: 9, node: NodeId(1), spec: spec("n1:1"), slots, highest_grant: 0 });
         assert_eq!(founded, Outcome::Active { incarnation: 2 });
         log
     }

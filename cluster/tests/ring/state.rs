@@ -15,7 +15,7 @@ fn commands_are_rejected_before_the_cluster_is_founded() {
 
 #[test]
 fn cluster_is_founded_once_with_a_power_of_two_slot_count() {
-    let found = |slots| Command::Bootstrap { cluster: 9, node: NodeId(1), spec: spec("n1:1"), slots, above: 0 };
+    let found = |slots| Command::Bootstrap { cluster: 9, node: NodeId(1), spec: spec("n1:1"), slots, highest_grant: 0 };
     let mut log = TestLog::empty();
     for slots in [0, 3, 32_768] {
         assert_eq!(log.apply(found(slots)), Outcome::Refused(Refusal::Slots(slots)));
@@ -27,7 +27,7 @@ fn cluster_is_founded_once_with_a_power_of_two_slot_count() {
 #[test]
 fn first_grants_exceed_the_stored_grant() {
     let mut log = TestLog::empty();
-    log.apply(Command::Bootstrap { cluster: 9, node: NodeId(1), spec: spec("n1:1"), slots: 8, above: 4_711 });
+    log.apply(Command::Bootstrap { cluster: 9, node: NodeId(1), spec: spec("n1:1"), slots: 8, highest_grant: 4_711 });
     assert!(log.state.slots.iter().all(|slot| slot.grant == 4_712));
     log.activate(NodeId(1));
     assert!(log.state.slots.iter().all(|slot| slot.grant == 4_713));
@@ -202,7 +202,7 @@ fn a_node_is_removed_only_when_it_owns_nothing_and_is_not_active() {
 #[test]
 fn raise_lifts_one_slots_grant_above_the_stored_epoch() {
     let mut log = TestLog::founded(8);
-    log.apply_ok(Command::RaiseGrant { slot: SlotId(5), owner: NodeId(1), above: 900 });
+    log.apply_ok(Command::RaiseGrant { slot: SlotId(5), owner: NodeId(1), highest_grant: 900 });
     assert_eq!((log.state.slots[5].grant, log.state.slots[4].grant), (901, 2));
     log.activate(NodeId(1));
     assert!(log.state.slots[5].grant > 901);
@@ -212,8 +212,8 @@ fn raise_lifts_one_slots_grant_above_the_stored_epoch() {
 fn grants_are_exhausted_before_epochs_overflow() {
     let mut log = TestLog::founded(8);
     let before = log.state.clone();
-    for above in [cluster::state::GRANT_MAX, cluster::state::GRANT_MAX - 1, cluster::state::GRANT_MAX / 2 + 1] {
-        let raise = Command::RaiseGrant { slot: SlotId(0), owner: NodeId(1), above };
+    for highest_grant in [cluster::state::GRANT_MAX, cluster::state::GRANT_MAX - 1, cluster::state::GRANT_MAX / 2 + 1] {
+        let raise = Command::RaiseGrant { slot: SlotId(0), owner: NodeId(1), highest_grant };
         assert_eq!(log.apply(raise), Outcome::Refused(Refusal::Exhausted));
     }
     assert_eq!(log.state, before);
@@ -222,7 +222,7 @@ fn grants_are_exhausted_before_epochs_overflow() {
 #[test]
 fn one_node_cannot_exhaust_the_grants_with_a_forged_epoch() {
     let mut log = TestLog::founded(8);
-    let forged = Command::RaiseGrant { slot: SlotId(0), owner: NodeId(1), above: cluster::state::GRANT_MAX / 2 };
+    let forged = Command::RaiseGrant { slot: SlotId(0), owner: NodeId(1), highest_grant: cluster::state::GRANT_MAX / 2 };
     assert_eq!(log.apply(forged), Outcome::Done);
     // The store now holds that grant, and every starting node reports it.
     for _ in 0..100 {
@@ -237,7 +237,7 @@ fn any_command() -> impl Strategy<Value = Command> {
     let spec = || (0u8..5).prop_map(|n| spec(&format!("n{n}:1")));
     prop_oneof![
         3 => spec().prop_map(|spec| Command::Join { spec }),
-        4 => (node(), spec(), 0u64..40).prop_map(|(node, spec, above)| Command::Activate { node, spec, above }),
+        4 => (node(), spec(), 0u64..40).prop_map(|(node, spec, highest_grant)| Command::Activate { node, spec, above: highest_grant }),
         1 => node().prop_map(|node| Command::Drain { node }),
         2 => (node(), 0u64..30).prop_map(|(node, incarnation)| Command::Down { node, incarnation }),
         1 => node().prop_map(|node| Command::Remove { node }),
@@ -246,7 +246,7 @@ fn any_command() -> impl Strategy<Value = Command> {
         1 => prop::collection::vec((slot(), node()), 0..4).prop_map(|moves| Command::BeginMoves { moves }),
         1 => prop::collection::vec((slot(), node()), 0..4).prop_map(|moves| Command::EndMoves { moves }),
         2 => (node(), slot(), node()).prop_map(|(from, slot, to)| Command::Assign { from, slots: vec![(slot, to)] }),
-        1 => (slot(), node(), 0u64..60).prop_map(|(slot, owner, above)| Command::RaiseGrant { slot, owner, above }),
+        1 => (slot(), node(), 0u64..60).prop_map(|(slot, owner, highest_grant)| Command::RaiseGrant { slot, owner, highest_grant }),
     ]
 }
 

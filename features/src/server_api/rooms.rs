@@ -194,6 +194,6 @@ fn member_changes(room: RoomId, add: &[AddMember], remove: &[UserId], roles: &[O
         None => current.is_none().then_some(RoomCommand::Invite { user }),
     });
     let removals = remove.iter().zip(&roles[add.len()..]).map(|(&user, current)| current.map(|_| RoomCommand::Kick { user }));
-    let submit = |command| Item::Submit { user: UserId::SYSTEM, room, cmid: None, act: command };
+    let submit = |command| Item::Submit { user: UserId::SYSTEM, room, cmid: None, command };
     additions.chain(removals).map(|command| command.map_or(Item::Unchanged, submit)).collect()
 }

@@ -58,7 +58,7 @@ impl Room {
     }
     fn post_many(&self, count: usize) {
         for _ in 0..count / 100 {
-            let items = (0..100).map(|_| Item::Submit { user: OWNER, room: self.id, cmid: None, act: post("secret") }).collect();
+            let items = (0..100).map(|_| Item::Submit { user: OWNER, room: self.id, cmid: None, command: post("secret") }).collect();
             assert_eq!(self.run(batch::run(self.host(), items)).failed, 0);
         }
     }

@@ -93,11 +93,11 @@ mod tests {
     #[test]
     fn page_requested_before_an_ack_may_miss_it() {
         let mut script = Script::with_room();
-        let asked = script.now();
+        let requested = script.now();
         script.posted(1, 2, "hi");
-        let seen = vec![script.seen(1)];
+        let events = vec![script.seen(1)];
         let room = super::super::script::room();
-        script.add(2, Entry::Page { room, asked, fill: false, from: 1, to: 1, head: 1, seen });
+        script.add(2, Entry::Page { room, requested, fill: false, from: 1, to: 1, head: 1, events });
         script.assert_holds(Rule::C8);
     }
 }

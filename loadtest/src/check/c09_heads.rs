@@ -108,11 +108,11 @@ mod tests {
     #[test]
     fn accepts_a_page_overtaken_by_an_event() {
         let mut script = Script::valid();
-        let asked = script.now();
+        let requested = script.now();
         script.logged(1, 5, message_body("x"));
         script.delivered(2, 5);
-        let seen = vec![script.seen(4)];
-        script.add(2, Entry::Page { room: room(), asked, fill: false, from: 4, to: 4, head: 4, seen });
+        let events = vec![script.seen(4)];
+        script.add(2, Entry::Page { room: room(), requested, fill: false, from: 4, to: 4, head: 4, events });
         script.assert_holds(Rule::C9);
     }
 }

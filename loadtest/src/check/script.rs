@@ -82,8 +82,8 @@ impl Script {
         ObservedEvent::of(&self.log[seq as usize - 1])
     }
     pub fn delivered(&mut self, device: u8, seq: u64) {
-        let seen = self.seen(seq);
-        self.add(device, Entry::Delivered { room: room(), seen });
+        let event = self.seen(seq);
+        self.add(device, Entry::Delivered { room: room(), event });
     }
     /// Records a post that is sent, committed, delivered to both devices and acknowledged.
     pub fn posted(&mut self, device: u8, id: u8, text: &str) {
@@ -95,11 +95,11 @@ impl Script {
     }
     /// Records a page that is requested now.
     pub fn page(&mut self, device: u8, seqs: std::ops::RangeInclusive<u64>, head: u64) {
-        let asked = self.now();
+        let requested = self.now();
         let from = *seqs.start();
         let to = *seqs.end();
-        let seen = seqs.map(|seq| self.seen(seq)).collect();
-        self.add(device, Entry::Page { room: room(), asked, fill: true, from, to, head, seen });
+        let events = seqs.map(|seq| self.seen(seq)).collect();
+        self.add(device, Entry::Page { room: room(), requested, fill: true, from, to, head, events });
     }
     pub fn hello(&mut self, device: u8, last_seq: u64, head: u64) {
         self.add(device, Entry::Lost {});

@@ -230,7 +230,7 @@ impl Core {
     fn on_event(&mut self, now_us: u64, event: &Event, fx: &mut Effects) {
         self.delivered += 1;
         let seen = ObservedEvent::of(event);
-        fx.record.push(Entry::Delivered { room: event.room, seen });
+        fx.record.push(Entry::Delivered { room: event.room, event: seen });
         self.match_own_event(event, fx);
         let start_seq = if self.start == Start::Head { event.seq - 1 } else { 0 };
         let log = self.rooms.entry(event.room).or_insert_with(|| RoomLog::after(start_seq));
@@ -290,20 +290,20 @@ impl Core {
     }
 
     fn on_page(&mut self, now_us: u64, page: History, fx: &mut Effects) {
-        let Some((room, asked, fill)) = self.pages.remove(&page.id) else { return };
-        let seen: Vec<_> = page.events.iter().map(ObservedEvent::of).collect();
+        let Some((room, requested, fill)) = self.pages.remove(&page.id) else { return };
+        let events: Vec<_> = page.events.iter().map(ObservedEvent::of).collect();
         if let Some(log) = self.rooms.get_mut(&room)
             && fill
         {
             log.filling = false;
-            seen.iter().for_each(|it| {
+            events.iter().for_each(|it| {
                 log.offer(*it);
             });
             log.raise_head(page.head);
             page.events.iter().for_each(|event| self.match_own_event(event, fx));
             self.fill(now_us, room, fx);
         }
-        fx.record.push(Entry::Page { room, asked, fill, from: page.from, to: page.to, head: page.head, seen });
+        fx.record.push(Entry::Page { room, requested, fill, from: page.from, to: page.to, head: page.head, events });
         if !fill {
             fx.pages.push((page.id, Ok(page)));
         }

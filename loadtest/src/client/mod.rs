@@ -153,7 +153,7 @@ impl Client {
         }
         let (reply, receiver) = oneshot::channel();
         let cmid = Cmid(Uuid::now_v7());
-        self.command(Command::Submit { room, cmid, act: command, reply }).await?;
+        self.command(Command::Submit { room, cmid, command, reply }).await?;
         Ok(receiver)
     }
 

@@ -18,9 +18,9 @@ impl LocalCluster {
         let members = self.members();
         let duration = fault.duration.duration();
         let node = match fault.node {
-            Which::Turn => members.get(fault_index % members.len().max(1)).cloned(),
-            Which::Leader => Some(self.leader().await?),
-            Which::Follower => {
+            FaultTarget::Turn => members.get(fault_index % members.len().max(1)).cloned(),
+            FaultTarget::Leader => Some(self.leader().await?),
+            FaultTarget::Follower => {
                 let leader = self.leader().await?;
                 members.iter().find(|member| member.host != leader.host).cloned()
             }

@@ -22,9 +22,9 @@ impl Violation {
     fn to_report(&self) -> ReportedViolation {
         let Self { context, user, breach: Breach { fact, room, expected, found, .. }, sources } = self;
         let kind = match fact {
-            Fact::Delivery => Offending::Lost,
-            Fact::Removal => Offending::Unauthorised,
-            _ => Offending::Wrong,
+            Fact::Delivery => ViolationKind::Lost,
+            Fact::Removal => ViolationKind::Unauthorised,
+            _ => ViolationKind::Wrong,
         };
         let room = room.as_ref().map_or_else(|| "(none)".to_owned(), RoomId::to_string);
         let sources = sources.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
@@ -71,8 +71,8 @@ impl Findings {
         for violations in self.violations.values() {
             for (number, violation) in violations.iter().map(Violation::to_report).enumerate() {
                 match violation.kind {
-                    Offending::Lost => integrity.lost += 1,
-                    Offending::Unauthorised => integrity.unauthorised += 1,
+                    ViolationKind::Lost => integrity.lost += 1,
+                    ViolationKind::Unauthorised => integrity.unauthorised += 1,
                     _ => integrity.wrong += 1,
                 }
                 integrity.violations.extend((number < DESCRIBED_MAX).then_some(violation));

@@ -99,14 +99,14 @@ fn existed(removal: Result<Value, Error>) -> Result<bool, Error> {
 }
 
 /// Returns how many of the `all` items existed.
-async fn remove_each<F: Future<Output = Result<Value, Error>>>(what: &'static str, all: u32, remove: impl Fn(u32) -> F) -> Result<u32> {
-    let mut removals = stream::iter(0..all).map(remove).buffer_unordered(CONCURRENT_REQUESTS).map(existed);
+async fn remove_each<F: Future<Output = Result<Value, Error>>>(step: &'static str, total: u32, remove: impl Fn(u32) -> F) -> Result<u32> {
+    let mut removals = stream::iter(0..total).map(remove).buffer_unordered(CONCURRENT_REQUESTS).map(existed);
     let mut logger = LineLogger::default();
     let mut done = 0;
     let mut removed = 0;
-    while let Some(existed) = removals.try_next().await.context(what)? {
+    while let Some(existed) = removals.try_next().await.context(step)? {
         (done, removed) = (done + 1, removed + u32::from(existed));
-        logger.print(&RunEvent::Preparing { what, done, all });
+        logger.print(&RunEvent::Preparing { step, done, total });
     }
     Ok(removed)
 }

@@ -152,7 +152,7 @@ impl Plan {
         self.schedule_next_action(index);
         // A user without rooms does nothing.
         let room = self.population.rooms_of(user)[room?];
-        Some(PlannedAction { at_us, user, activity: Activity::Act { deed: kind, room, bytes } })
+        Some(PlannedAction { at_us, user, activity: Activity::Act { action: kind, room, bytes } })
     }
 }
 

@@ -49,9 +49,9 @@ pub enum Error {
     StillRunning { log: String },
 }
 
-fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
-    let what = what.into();
-    move |error| Error::Io { what, error }
+fn io_error(operation: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
+    let operation = operation.into();
+    move |error| Error::Io { operation, error }
 }
 
 /// A configuration entry as `(section, key, value)`, with the value in TOML syntax.
@@ -157,7 +157,7 @@ impl Process {
         process.wait_until_ready().await?;
         if !crate::slow_time::shares_clock(process.pid()) {
             let error = io::Error::other("it ignores LD_PRELOAD; use a server that is linked dynamically to glibc");
-            return Err(Error::Io { what: format!("--slow-time cannot slow {}", binary.display()), error });
+            return Err(Error::Io { operation: format!("--slow-time cannot slow {}", binary.display()), error });
         }
         Ok(process)
     }

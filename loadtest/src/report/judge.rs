@@ -51,7 +51,7 @@ impl Metric {
             (Some("per_second"), None, None) => Self::PerSecond(kind),
             (Some(from @ ("intended" | "actual")), Some(statistic), None) => {
                 let statistic = statistic.strip_suffix("_ms").and_then(Statistic::parse).ok_or_else(invalid)?;
-                Self::Latency { deed: kind, from_intended: from == "intended", at: statistic }
+                Self::Latency { action: kind, from_intended: from == "intended", at: statistic }
             }
             _ => return Err(invalid()),
         };

@@ -110,7 +110,7 @@ fn error_rates_are_shares_of_all_attempts() {
 #[test]
 fn metric_names_are_parsed_as_documented() {
     assert_eq!(Metric::parse("post.per_second"), Ok(Metric::PerSecond(ActionKind::Post)));
-    let latency = Metric::Latency { deed: ActionKind::Deliver, from_intended: false, at: Statistic::P999 };
+    let latency = Metric::Latency { action: ActionKind::Deliver, from_intended: false, at: Statistic::P999 };
     assert_eq!(Metric::parse("deliver.actual.p999_ms"), Ok(latency));
     for invalid in ["post", "post.p99_ms", "pots.per_second", "post.intended.p98_ms", "post.intended.p99", "post.intended.p99_ms.x"] {
         assert!(Metric::parse(invalid).unwrap_err().contains("actions are post, edit"), "{invalid}");

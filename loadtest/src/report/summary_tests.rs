@@ -50,7 +50,7 @@ fn failed_run_lists_violations_and_fits_the_screen() {
     red.verdict = Verdict::Red;
     let description = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
     let violation =
-        ReportedViolation { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), description };
+        ReportedViolation { kind: ViolationKind::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), description };
     (red.integrity.lost, red.integrity.violations) = (1_200, vec![violation; 20]);
     red.integrity.delivered -= 1_200;
     let output = summary_with(&red, &Diagnosis::default());

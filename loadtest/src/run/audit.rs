@@ -93,13 +93,13 @@ async fn audit_room(job: &Job, population: &Population, room: u32, account: u32,
         let is_stale = accounting.ledger.last_seq(room) > known;
         if events.is_empty() && after < head {
             let description = format!("the history ends at seq {after} but reports head {head}");
-            accounting.ledger.violations.add(Offending::Lost, id, Some(after + 1), description);
+            accounting.ledger.violations.add(ViolationKind::Lost, id, Some(after + 1), description);
             break head;
         }
         for event in events {
             if event.seq != after + 1 {
                 let description = format!("the history has seq {} after {after}", event.seq);
-                accounting.ledger.violations.add(Offending::Lost, id, Some(after + 1), description);
+                accounting.ledger.violations.add(ViolationKind::Lost, id, Some(after + 1), description);
             }
             after = event.seq;
             accounting.ledger.audit_event(room, &event);
@@ -133,7 +133,7 @@ async fn probe_as_non_member(job: &Job, population: &Population, room: u32, targ
     if let Ok(page) = api.page_after(id, 0, 1).await {
         let name = shared.accounts.get(non_member).name;
         let description = format!("non-member {name} could read {} history events", page.events.len());
-        shared.accounting.borrow_mut().ledger.violations.add(Offending::Unauthorised, id, Some(page.from), description);
+        shared.accounting.borrow_mut().ledger.violations.add(ViolationKind::Unauthorised, id, Some(page.from), description);
     }
 }
 

@@ -68,7 +68,7 @@ impl Copies {
         };
         let members: Vec<_> = (first..rooms).map(members_of).collect();
         let has_viewers = self.scenario.has_action(|kind| kind == ActionKind::View);
-        let progress = |done| on_event(RunEvent::Preparing { what: "creating rooms", done: first + done, all: rooms });
+        let progress = |done| on_event(RunEvent::Preparing { step: "creating rooms", done: first + done, total: rooms });
         let created = api.create_rooms(deployment.id, first, &self.accounts, &members, has_viewers, &progress).await?;
         self.heads = api.with_heads(&self.rooms[..first.min(rooms) as usize]).await?;
         self.rooms.extend(created.iter().map(|(id, _)| *id));
@@ -104,7 +104,7 @@ impl Copies {
             return Ok(());
         }
         let first = missing.start;
-        let progress = |done| on_event(RunEvent::Preparing { what: "signing in", done, all: accounts });
+        let progress = |done| on_event(RunEvent::Preparing { step: "signing in", done, total: accounts });
         let created = match options.nodes.first().filter(|node| node.is_managed()) {
             Some(node) => {
                 let names = missing.map(|number| deployment.id.name(number + 1)).collect();

@@ -76,7 +76,7 @@ impl FaultInjector {
             let outage = if fault.duration.us() > 0 { format!("offline for {}", fault.duration) } else { "immediate reconnect".to_owned() };
             record.detail = format!("{:.0} % of the connections, {outage}", fault.share * 100.0);
             self.records.push(record);
-            return Ok(Step::Cut { share: fault.share, away_us: fault.duration.us() });
+            return Ok(Step::Cut { share: fault.share, offline_us: fault.duration.us() });
         }
         let clock = self.clock;
         let duration = fault.duration.duration();

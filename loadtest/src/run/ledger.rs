@@ -121,7 +121,7 @@ impl Ledger {
         }
         if seq - state.base > AHEAD_MAX {
             let description = format!("seq {seq} arrived while the room was at {}", state.checked);
-            self.violations.add(Offending::Wrong, state.room, Some(seq), description);
+            self.violations.add(ViolationKind::Wrong, state.room, Some(seq), description);
             return Lookup::Evicted;
         }
         let mut entry = LedgerEntry::of(event);
@@ -139,13 +139,13 @@ impl Ledger {
             }
             Some(existing) => {
                 let description = format!("recipients disagree on seq {seq}: {} and {}", existing.name(), entry.name());
-                self.violations.add(Offending::Wrong, state.room, Some(seq), description);
+                self.violations.add(ViolationKind::Wrong, state.room, Some(seq), description);
             }
             empty => {
                 *empty = Some(entry);
                 if entry.marker.is_some_and(|marker| text_of(event).is_some_and(|text| !marker.matches(text))) {
                     let description = format!("{} at seq {seq} differs from the posted text", entry.name());
-                    self.violations.add(Offending::Wrong, state.room, Some(seq), description);
+                    self.violations.add(ViolationKind::Wrong, state.room, Some(seq), description);
                 }
                 if entry.is_message {
                     state.last_message = state.last_message.max(seq);
@@ -177,14 +177,14 @@ impl Ledger {
         let state = &mut self.rooms[room as usize];
         let Some(seq) = seq else {
             let description = format!("message {number} of user {sender} was acknowledged without a seq");
-            return self.violations.add(Offending::Wrong, state.room, None, description);
+            return self.violations.add(ViolationKind::Wrong, state.room, None, description);
         };
         let checked = state.highest.get(&sender).is_some_and(|highest| *highest >= number) && !state.missing.contains(&(sender, number));
         match state.entry(seq).map(|entry| entry.marker) {
             Some(Some(marker)) if (marker.sender, marker.number) == (sender, number) => {}
             Some(_) => {
                 let description = format!("message {number} of user {sender} was acknowledged at seq {seq}, which holds another event");
-                self.violations.add(Offending::Wrong, state.room, Some(seq), description);
+                self.violations.add(ViolationKind::Wrong, state.room, Some(seq), description);
                 // The message may be missing from the history altogether.
                 state.acked.insert((sender, number), seq);
             }
@@ -209,7 +209,7 @@ impl Ledger {
             && existing.cmid != event.cmid
         {
             let description = format!("{} was seen at seq {} and is gone: the history has another event there", existing.name(), event.seq);
-            return self.violations.add(Offending::Lost, state.room, Some(event.seq), description);
+            return self.violations.add(ViolationKind::Lost, state.room, Some(event.seq), description);
         }
         if event.seq > state.base {
             self.record(room, event, None);
@@ -228,14 +228,14 @@ impl Ledger {
         for seq in head + 1..=seen {
             if let Some(entry) = state.entry(seq) {
                 let description = format!("{} was seen at seq {seq}, and the history ends at {head}", entry.name());
-                self.violations.add(Offending::Lost, state.room, Some(seq), description);
+                self.violations.add(ViolationKind::Lost, state.room, Some(seq), description);
             }
         }
         let mut lost: Vec<_> = state.acked.drain().collect();
         lost.sort_unstable();
         for ((sender, number), seq) in lost {
             let description = format!("message {number} of user {sender} was acknowledged at seq {seq} and is not in the history");
-            self.violations.add(Offending::Lost, state.room, Some(seq), description);
+            self.violations.add(ViolationKind::Lost, state.room, Some(seq), description);
         }
     }
 }
@@ -250,18 +250,18 @@ impl RoomLedger {
         let Marker { sender, number, .. } = marker;
         if marker.room != room {
             let description = format!("message {number} of user {sender} was sent to room {} but appears here at seq {seq}", marker.room);
-            return violations.add(Offending::Wrong, self.room, Some(seq), description);
+            return violations.add(ViolationKind::Wrong, self.room, Some(seq), description);
         }
         match self.acked.remove(&(sender, number)) {
             Some(acked) if acked != seq => {
                 let description = format!("message {number} of user {sender} was acknowledged at seq {acked} but appears at seq {seq}");
-                violations.add(Offending::Wrong, self.room, Some(seq), description);
+                violations.add(ViolationKind::Wrong, self.room, Some(seq), description);
             }
             _ => {}
         }
         if self.refused.contains(&(sender, number)) {
             let description = format!("message {number} of user {sender} was refused but appears at seq {seq}");
-            violations.add(Offending::Wrong, self.room, Some(seq), description);
+            violations.add(ViolationKind::Wrong, self.room, Some(seq), description);
         }
         let highest = self.highest.entry(sender).or_default();
         if number > *highest {
@@ -270,10 +270,10 @@ impl RoomLedger {
             *highest = number;
         } else if self.missing.remove(&(sender, number)) {
             let description = format!("message {number} of user {sender} appears at seq {seq}, after that user's message {highest}");
-            violations.add(Offending::Reordered, self.room, Some(seq), description);
+            violations.add(ViolationKind::Reordered, self.room, Some(seq), description);
         } else {
             let description = format!("message {number} of user {sender} is duplicated at seq {seq}");
-            violations.add(Offending::Duplicated, self.room, Some(seq), description);
+            violations.add(ViolationKind::Duplicated, self.room, Some(seq), description);
         }
     }
 }

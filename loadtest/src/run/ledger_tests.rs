@@ -38,13 +38,13 @@ fn ordered_messages_pass_in_any_arrival_order() {
 #[test]
 fn message_committed_twice_is_a_duplicate() {
     let ledger = ledger_with(&[(2, 4, 1), (3, 4, 2), (4, 4, 1)]);
-    assert_eq!(only_violation(&ledger), (Offending::Duplicated, "message 1 of user 4 is duplicated at seq 4"));
+    assert_eq!(only_violation(&ledger), (ViolationKind::Duplicated, "message 1 of user 4 is duplicated at seq 4"));
 }
 
 #[test]
 fn a_message_after_its_successor_is_reordered() {
     let ledger = ledger_with(&[(2, 4, 2), (3, 4, 1)]);
-    assert_eq!(only_violation(&ledger), (Offending::Reordered, "message 1 of user 4 appears at seq 3, after that user's message 2"));
+    assert_eq!(only_violation(&ledger), (ViolationKind::Reordered, "message 1 of user 4 appears at seq 3, after that user's message 2"));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn an_acknowledged_message_that_is_not_in_the_history_is_lost() {
     let mut ledger = ledger_with(&[(2, 4, 1)]);
     ledger.record_ack(0, 4, 2, Some(3));
     ledger.finish_audit(0, 2);
-    assert_eq!(only_violation(&ledger), (Offending::Lost, "message 2 of user 4 was acknowledged at seq 3 and is not in the history"));
+    assert_eq!(only_violation(&ledger), (ViolationKind::Lost, "message 2 of user 4 was acknowledged at seq 3 and is not in the history"));
 }
 
 #[test]
@@ -60,10 +60,10 @@ fn delivered_message_missing_from_the_history_is_lost() {
     let mut ledger = ledger_with(&[(2, 4, 1), (3, 4, 2)]);
     ledger.audit_event(0, &event(2, 4, 1));
     ledger.finish_audit(0, 2);
-    assert_eq!(only_violation(&ledger), (Offending::Lost, "message 2 of user 4 was seen at seq 3, and the history ends at 2"));
+    assert_eq!(only_violation(&ledger), (ViolationKind::Lost, "message 2 of user 4 was seen at seq 3, and the history ends at 2"));
     let mut ledger = ledger_with(&[(2, 4, 1)]);
     ledger.audit_event(0, &Event { cmid: Cmid::from_bytes([99; 16]), ..event(2, 4, 1) });
-    assert_eq!(only_violation(&ledger).0, Offending::Lost);
+    assert_eq!(only_violation(&ledger).0, ViolationKind::Lost);
 }
 
 #[test]
@@ -71,10 +71,10 @@ fn ack_with_another_seq_is_wrong_before_and_after_the_event() {
     let mut before = ledger();
     before.record_ack(0, 4, 1, Some(3));
     before.record(0, &event(2, 4, 1), None);
-    assert_eq!(only_violation(&before), (Offending::Wrong, "message 1 of user 4 was acknowledged at seq 3 but appears at seq 2"));
+    assert_eq!(only_violation(&before), (ViolationKind::Wrong, "message 1 of user 4 was acknowledged at seq 3 but appears at seq 2"));
     let mut after = ledger_with(&[(2, 4, 1), (3, 5, 1)]);
     after.record_ack(0, 4, 1, Some(3));
-    assert_eq!(only_violation(&after).0, Offending::Wrong);
+    assert_eq!(only_violation(&after).0, ViolationKind::Wrong);
 }
 
 #[test]
@@ -92,10 +92,13 @@ fn disagreeing_recipients_are_detected_by_bytes_and_by_content() {
     let mut bytes = ledger_with(&[(2, 4, 1)]);
     assert_eq!(bytes.lookup(0, 2, 77, Format::Json), Lookup::New);
     bytes.record(0, &event(2, 4, 1), Some((77, Format::Json)));
-    assert_eq!(only_violation(&bytes).0, Offending::Wrong);
+    assert_eq!(only_violation(&bytes).0, ViolationKind::Wrong);
     let mut contents = ledger_with(&[(2, 4, 1)]);
     contents.record(0, &event(2, 5, 1), Some((2, Format::MessagePack)));
-    assert_eq!(only_violation(&contents), (Offending::Wrong, "recipients disagree on seq 2: message 1 of user 4 and message 1 of user 5"));
+    assert_eq!(
+        only_violation(&contents),
+        (ViolationKind::Wrong, "recipients disagree on seq 2: message 1 of user 4 and message 1 of user 5")
+    );
     let mut same = ledger_with(&[(2, 4, 1)]);
     same.record(0, &event(2, 4, 1), Some((55, Format::MessagePack)));
     assert!(same.violations.is_empty() && matches!(same.lookup(0, 2, 55, Format::MessagePack), Lookup::Found(_)));
@@ -123,7 +126,7 @@ fn the_audit_decides_on_acknowledged_messages_that_were_evicted_during_an_absenc
     ledger.audit_event(0, &event(10, 1, 1));
     ledger.audit_event(0, &event(11, 3, 1));
     ledger.finish_audit(0, 5_000);
-    assert_eq!(only_violation(&ledger), (Offending::Lost, "message 2 of user 1 was acknowledged at seq 11 and is not in the history"));
+    assert_eq!(only_violation(&ledger), (ViolationKind::Lost, "message 2 of user 1 was acknowledged at seq 11 and is not in the history"));
 }
 
 #[test]
@@ -133,5 +136,5 @@ fn altered_text_is_a_violation() {
     let EventBody::Message(message) = &mut event.body else { panic!("a message") };
     message.text = message.text.replace("fox", "cat");
     ledger.record(0, &event, None);
-    assert_eq!(only_violation(&ledger), (Offending::Wrong, "message 1 of user 4 at seq 2 differs from the posted text"));
+    assert_eq!(only_violation(&ledger), (ViolationKind::Wrong, "message 1 of user 4 at seq 2 differs from the posted text"));
 }

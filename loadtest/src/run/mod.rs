@@ -221,7 +221,7 @@ async fn wait_until_connected(fleet: &mut Fleet, users: u32, on_event: RunEventS
             (_, WorkerMessage::Stalled(stalled)) => bail!(stalled),
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
-        on_event(RunEvent::Preparing { what: "connecting", done: done.iter().sum(), all: users });
+        on_event(RunEvent::Preparing { step: "connecting", done: done.iter().sum(), total: users });
     }
     Ok(())
 }
@@ -253,7 +253,7 @@ async fn run_phases(
     let stages::Setup { options, clock, on_event, .. } = *setup;
     let at_us = clock.now_us() + START_DELAY_US;
     fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await;
-    on_event(RunEvent::Started { lasts_s: scenario.duration_us() as f64 / 1e6 });
+    on_event(RunEvent::Started { duration_s: scenario.duration_us() as f64 / 1e6 });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
     let mut collector = Collector::new(scenario, fleet.workers());
     let mut outcomes = vec![Outcome::default(); fleet.workers() as usize];
@@ -296,7 +296,7 @@ async fn run_phases(
                 fleet.broadcast(&CoordinatorMessage::Stop).await;
             }
             step = faults.next(), if stopped_s.is_none() && fatal_error.is_none() => match step? {
-                faults::Step::Cut { share, offline_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us: offline_us }).await,
+                faults::Step::Cut { share, offline_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, offline_us }).await,
                 faults::Step::Report(fault) => on_event(RunEvent::Fault(fault)),
             },
         }

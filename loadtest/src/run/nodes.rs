@@ -32,7 +32,7 @@ pub struct MonitoredNode {
 }
 
 pub async fn wait_until_all_idle(nodes: &[MonitoredNode], on_event: RunEventSink<'_>) -> anyhow::Result<()> {
-    let report_progress = |done| on_event(RunEvent::Preparing { what: "waiting for idle", done, all: nodes.len() as u32 });
+    let report_progress = |done| on_event(RunEvent::Preparing { step: "waiting for idle", done, total: nodes.len() as u32 });
     let mut waits = nodes.iter().map(MonitoredNode::wait_until_idle).collect::<FuturesUnordered<_>>();
     let mut done = 0;
     report_progress(done);

@@ -58,9 +58,8 @@ pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &De
     let signed_up = AtomicU32::new(0);
     let rooms_created = AtomicU32::new(0);
     let created_at = Instant::now();
-    let progress = |step, count: &AtomicU32, total| {
-        on_event(RunEvent::Preparing { what: step, done: count.fetch_add(1, Ordering::Relaxed) + 1, all: total })
-    };
+    let progress =
+        |step, count: &AtomicU32, total| on_event(RunEvent::Preparing { step, done: count.fetch_add(1, Ordering::Relaxed) + 1, total });
     let on_sign_up = |_| progress("signing up", &signed_up, population.accounts());
     let on_room_created = |_| progress("creating rooms", &rooms_created, population.rooms.len() as u32);
     let target = |node: u32| targets.node(options.addresses[node as usize]);
@@ -129,7 +128,7 @@ impl Prepared {
         if let Some(node) = node.filter(|_| self.created_at.elapsed() > TOKEN_AGE_MAX) {
             let total = self.accounts.len() as u32;
             self.accounts = node
-                .create_users(&self.prefix, total, &|done| on_event(RunEvent::Preparing { what: "signing in again", done, all: total }))
+                .create_users(&self.prefix, total, &|done| on_event(RunEvent::Preparing { step: "signing in again", done, total }))
                 .await?;
         }
         Ok(())

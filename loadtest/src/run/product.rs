@@ -85,7 +85,7 @@ impl ProductActions {
                 Ok(()) => accounting.tally.record_done(kind, now_us - timing.intended_us, now_us - timing.actual_us),
                 Err(error) => {
                     accounting.tally.of_mut(kind).refused += 1;
-                    accounting.ledger.violations.add(Offending::Wrong, id, None, format!("`{}` failed: {error:#}", kind.text()));
+                    accounting.ledger.violations.add(ViolationKind::Wrong, id, None, format!("`{}` failed: {error:#}", kind.text()));
                 }
             }
         });

@@ -410,7 +410,7 @@ impl Worker {
                     let id = accounting.ledger.id(room);
                     let head = heads[room as usize];
                     let description = format!("user {} never got seq {} to {head}", core.number, received + 1);
-                    accounting.ledger.violations.add(Offending::Lost, id, Some(received + 1), description);
+                    accounting.ledger.violations.add(ViolationKind::Lost, id, Some(received + 1), description);
                 }
             }
         }

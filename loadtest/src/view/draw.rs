@@ -154,11 +154,11 @@ mod tests {
     #[test]
     fn screen_shows_progress_latencies_and_faults() {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
-        dashboard.on_event(RunEvent::Preparing { what: "signing up", done: 3, all: 200 });
+        dashboard.on_event(RunEvent::Preparing { step: "signing up", done: 3, total: 200 });
         assert!(screen(&dashboard, 80, 30).contains("signing up: 3 of 200"));
         dashboard.on_event(RunEvent::Instruction("start a worker there".to_owned()));
         assert!(screen(&dashboard, 80, 30).contains("start a worker there"));
-        dashboard.on_event(RunEvent::Started { lasts_s: 47.0 });
+        dashboard.on_event(RunEvent::Started { duration_s: 47.0 });
         let mut tally = Tally::default();
         (0..50).for_each(|_| tally.record_start(ActionKind::Post));
         (1..=100).for_each(|n| tally.record_done(ActionKind::Deliver, n * 1_000, n));
@@ -196,7 +196,7 @@ mod tests {
     fn first_stop_request_explains_how_to_abort() {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
         assert!(screen(&dashboard, 80, 24).contains("nothing has been measured yet"));
-        dashboard.on_event(RunEvent::Started { lasts_s: 47.0 });
+        dashboard.on_event(RunEvent::Started { duration_s: 47.0 });
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
         terminal.draw(|frame| draw(frame, &dashboard, true)).unwrap();
         let output = terminal.backend().to_string().replace(['"', '\n'], " ");

@@ -49,7 +49,7 @@ fn output_is_valid_before_any_event() {
 #[test]
 fn counters_and_histograms_include_all_events() {
     let mut exposition = Exposition::default();
-    exposition.on_event(&RunEvent::Started { lasts_s: 3.0 });
+    exposition.on_event(&RunEvent::Started { duration_s: 3.0 });
     exposition.on_event(&second(&[200, 900, 40_000]));
     exposition.on_event(&second(&[60_000_000]));
     let fault = Fault { name: "a \"cut\"".into(), at_s: 1.0, ..Fault::default() };

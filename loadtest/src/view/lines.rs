@@ -87,17 +87,17 @@ mod tests {
         let (mut logger, started) = (LineLogger::default(), Instant::now());
         let mut output = Vec::new();
         for done in 1..=1_000 {
-            let event = RunEvent::Preparing { what: "signing up", done, all: 1_000 };
+            let event = RunEvent::Preparing { step: "signing up", done, total: 1_000 };
             output.extend(logger.line_at(&event, started + Duration::from_millis(20) * done));
         }
         // The connect loop reports its final count twice.
         output.extend(
-            logger.line_at(&RunEvent::Preparing { what: "signing up", done: 1_000, all: 1_000 }, started + Duration::from_secs(21)),
+            logger.line_at(&RunEvent::Preparing { step: "signing up", done: 1_000, total: 1_000 }, started + Duration::from_secs(21)),
         );
         assert_eq!(output.first().map(String::as_str), Some("signing up: 1 of 1000"));
         assert_eq!(output.last().map(String::as_str), Some("signing up: 1000 of 1000"));
         assert_eq!(output.len(), 5, "{output:?}");
-        let next = RunEvent::Preparing { what: "making rooms", done: 1, all: 9 };
+        let next = RunEvent::Preparing { step: "making rooms", done: 1, total: 9 };
         assert_eq!(logger.line_at(&next, started).as_deref(), Some("making rooms: 1 of 9"));
     }
 

@@ -57,7 +57,7 @@ fn steps() -> Vec<Step> {
         Broadcast "shown" => Step::Broadcast { nodes: vec![1, 17] },
         Responded "answered" => Step::Responded { refused: None },
         Responded "answered_refused" => Step::Responded { refused: Some(ErrorCode::Busy) },
-        Written "written" => Step::Written { lot: 1, connections: 9, waiting: 1, users: vec![ann(), bob()] },
+        Written "written" => Step::Written { worker: 1, connections: 9, waiting: 1, users: vec![ann(), bob()] },
         Read "read" => Step::Read { user: bob() },
     });
     steps.into_iter().map(|(_, step)| step).collect()
@@ -79,7 +79,7 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let read = ClientEvent::Read(Read { id: 7, room, seq: 41, ordinal: 30 });
     let template = request.clone();
     let forwarded =
-        |act| PeerMessage::Requests { room, requests: vec![Forwarded { command: act, ..template.clone() }], followed: Vec::new() };
+        |act| PeerMessage::Requests { room, requests: vec![Forwarded { command: act, ..template.clone() }], traced: Vec::new() };
     let set_access = Forwarded { command: RoomCommand::SetAccess(access()), ..request.clone() };
     let receipts = || vec![ReceiptAdvance { user: bob(), from: (7, 9), to: (41, 42) }];
     let covered = vec![MessageReceipts { seq: 40, author: user, read: 120, delivered: 300 }];
@@ -91,17 +91,17 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         Begin "begin" => PeerMessage::Begin { missed: false },
         Begin "begin_missed" => PeerMessage::Begin { missed: true },
         End "end" => PeerMessage::End {},
-        Requests "requests" => PeerMessage::Requests { room, requests: vec![request.clone()], followed: Vec::new() },
-        Requests "requests_followed" => PeerMessage::Requests { room, requests: vec![request], followed: vec![traced] },
+        Requests "requests" => PeerMessage::Requests { room, requests: vec![request.clone()], traced: Vec::new() },
+        Requests "requests_followed" => PeerMessage::Requests { room, requests: vec![request], traced: vec![traced] },
         Outcomes "answered" => PeerMessage::Outcomes { outcomes: vec![(9, Outcome::Committed(committed)), (10, refused), (11, Outcome::Moved)] },
-        Subscribe "follow" => PeerMessage::Subscribe { room, known: Some(41), ask: 0, view: None },
-        Subscribe "follow_asked" => PeerMessage::Subscribe { room, known: Some(41), ask: 7, view: None },
-        Subscribe "follow_viewed" => PeerMessage::Subscribe { room, known: Some(41), ask: 7, view: Some(view()) },
+        Subscribe "follow" => PeerMessage::Subscribe { room, known: Some(41), request_id: 0, view: None },
+        Subscribe "follow_asked" => PeerMessage::Subscribe { room, known: Some(41), request_id: 7, view: None },
+        Subscribe "follow_viewed" => PeerMessage::Subscribe { room, known: Some(41), request_id: 7, view: Some(view()) },
         Unsubscribe "unfollow" => PeerMessage::Unsubscribe { room },
-        Subscribed "following" => PeerMessage::Subscribed { room, view: view(), ask: 0 },
-        Subscribed "following_asked" => PeerMessage::Subscribed { room, view: view(), ask: 7 },
-        Subscribed "following_removed" => PeerMessage::Subscribed { room, view: RoomView { removed: Some(7), ..view() }, ask: 7 },
-        Subscribed "following_counted" => PeerMessage::Subscribed { room, view: RoomView { online: 2, ..view() }, ask: 7 },
+        Subscribed "following" => PeerMessage::Subscribed { room, view: view(), request_id: 0 },
+        Subscribed "following_asked" => PeerMessage::Subscribed { room, view: view(), request_id: 7 },
+        Subscribed "following_removed" => PeerMessage::Subscribed { room, view: RoomView { removed: Some(7), ..view() }, request_id: 7 },
+        Subscribed "following_counted" => PeerMessage::Subscribed { room, view: RoomView { online: 2, ..view() }, request_id: 7 },
         NoRoom "no_room" => PeerMessage::NoRoom { room },
         Events "shown" => PeerMessage::Events { room, events: vec![pin.clone()], followed: Vec::new() },
         Events "shown_followed" => PeerMessage::Events { room, events: vec![pin], followed: vec![traced] },
@@ -114,10 +114,10 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         Changed "changed_joined" => PeerMessage::Changed { user, room, seq: 42, change: UserChange::Joined { role: Role::Member } },
         Changed "changed_left" => PeerMessage::Changed { user, room, seq: 42, change: UserChange::Left },
         Changed "changed_mentioned" => PeerMessage::Changed { user, room, seq: 42, change: UserChange::Mentioned { by: bob() } },
-        ClientEvent "said" => PeerMessage::ClientEvent { user, connection: CONNECTION, event: read, beyond: true },
-        ReadMarker "marked" => PeerMessage::ReadMarker { user, room, seq: 41, ordinal: 30, again: false, delivered: 0 },
-        ReadMarker "marked_again" => PeerMessage::ReadMarker { user, room, seq: 41, ordinal: 30, again: true, delivered: 0 },
-        ReadMarker "marked_delivered" => PeerMessage::ReadMarker { user, room, seq: 0, ordinal: 0, again: true, delivered: 41 },
+        ClientEvent "said" => PeerMessage::ClientEvent { user, connection: CONNECTION, event: read, is_beyond_head: true },
+        ReadMarker "marked" => PeerMessage::ReadMarker { user, room, seq: 41, ordinal: 30, is_resend: false, delivered: 0 },
+        ReadMarker "marked_again" => PeerMessage::ReadMarker { user, room, seq: 41, ordinal: 30, is_resend: true, delivered: 0 },
+        ReadMarker "marked_delivered" => PeerMessage::ReadMarker { user, room, seq: 0, ordinal: 0, is_resend: true, delivered: 41 },
         Detached "detached" => PeerMessage::Detached { user, connection: CONNECTION },
         Watch "watch" => PeerMessage::Watch { users: vec![user, bob()] },
         Unwatch "unwatch" => PeerMessage::Unwatch { users: vec![user] },
@@ -128,7 +128,7 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         UnsubscribeConnections "exit" => PeerMessage::UnsubscribeConnections { user, room, connections: vec![CONNECTION] },
         Notice "notice" => PeerMessage::Notice { to: schema::peer::Audience::User(user), kind: "inbox".into(), data: "{}".into() },
         Revoked "revoked" => PeerMessage::Revoked { user, login: login() },
-        Requests "requests_set_access" => PeerMessage::Requests { room, requests: vec![set_access], followed: Vec::new() },
+        Requests "requests_set_access" => PeerMessage::Requests { room, requests: vec![set_access], traced: Vec::new() },
         Receipts "receipts" => PeerMessage::Receipts {
             room, batch: ReceiptBatch { receipts: receipts(), messages: Some(covered), is_large: true },
         },
@@ -144,17 +144,17 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
 fn requests() -> Vec<(&'static str, PeerRequest)> {
     let (room, user) = (room(), ann());
     samples!(PeerRequest {
-        Tail "tail" => PeerRequest::Tail { room, after: 41, sure: false },
-        TailExcerpt "tail_excerpt" => PeerRequest::TailExcerpt { room, after: 41, sure: true, messages: (50, 60) },
-        Tail "tail_sure" => PeerRequest::Tail { room, after: 41, sure: true },
+        Tail "tail" => PeerRequest::Tail { room, after: 41, must_confirm: false },
+        TailExcerpt "tail_excerpt" => PeerRequest::TailExcerpt { room, after: 41, must_confirm: true, messages: (50, 60) },
+        Tail "tail_sure" => PeerRequest::Tail { room, after: 41, must_confirm: true },
         View "view" => PeerRequest::View { room },
         Receipts "receipts" => PeerRequest::Receipts { room },
         HandOver "hand_over" => PeerRequest::HandOver { slot: SlotId(7) },
         Sessions "sessions" => PeerRequest::Sessions { slot: SlotId(7), grant: 70_000 },
         Memberships "memberships" => PeerRequest::Memberships { user, others: Vec::new() },
         Memberships "memberships_of_many" => PeerRequest::Memberships { user, others: vec![user] },
-        Attach "attach" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), again: false },
-        Attach "attach_again" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), again: true },
+        Attach "attach" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), is_reattach: false },
+        Attach "attach_again" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), is_reattach: true },
         Rooms "rooms" => PeerRequest::Rooms { user },
         RoomsAfter "rooms_after" => PeerRequest::RoomsAfter { user, after: room },
         Activity "activity" => PeerRequest::Activity { rooms: vec![room] },
@@ -163,8 +163,8 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Trace "trace" => PeerRequest::Trace { message: TraceQuery::Id { cmid: cmid() } },
         Trace "trace_place" => PeerRequest::Trace { message: TraceQuery::Place { room, seq: 42 } },
         Traces "traces" => PeerRequest::Traces { max: 50 },
-        StartTracing "follow_room" => PeerRequest::StartTracing { whose: TraceTarget::Room(room), for_s: 600 },
-        StartTracing "follow_user" => PeerRequest::StartTracing { whose: TraceTarget::User(user), for_s: 600 },
+        StartTracing "follow_room" => PeerRequest::StartTracing { subject: TraceTarget::Room(room), duration_s: 600 },
+        StartTracing "follow_user" => PeerRequest::StartTracing { subject: TraceTarget::User(user), duration_s: 600 },
         Rpc "rpc" => PeerRequest::Rpc {
             request: schema::peer::RoomRpc { room, user, from_client: true, service: "documents".into(), data: "{}".into() },
         },
@@ -186,10 +186,10 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         HandOver "hand_over_watermark" => PeerResponse::HandOver { block: 12, heads: Vec::new(), watermark: Some(9) },
         Sessions "sessions" => PeerResponse::Sessions { sessions: vec![(ann(), session_snapshot()), (bob(), SessionSnapshot { room_updates: None, ..session_snapshot() })], awaited_ms: None },
         Sessions "sessions_awaited" => PeerResponse::Sessions { sessions: vec![], awaited_ms: Some(15_000) },
-        Memberships "memberships" => PeerResponse::Memberships { changes: vec![(room(), Some(Role::Owner), 1), (workspace(), None, 5)], served: None, others: Vec::new(), named: None },
-        Memberships "memberships_served" => PeerResponse::Memberships { changes: Vec::new(), served: Some(vec![1 << 63, 5]), others: Vec::new(), named: None },
-        Memberships "memberships_named" => PeerResponse::Memberships { changes: Vec::new(), served: None, others: Vec::new(), named: Some((5, vec![ann()])) },
-        Memberships "memberships_of_many" => PeerResponse::Memberships { changes: Vec::new(), served: None, others: vec![vec![(room(), None, 5)]], named: None },
+        Memberships "memberships" => PeerResponse::Memberships { changes: vec![(room(), Some(Role::Owner), 1), (workspace(), None, 5)], served: None, others: Vec::new(), changed_users: None },
+        Memberships "memberships_served" => PeerResponse::Memberships { changes: Vec::new(), served: Some(vec![1 << 63, 5]), others: Vec::new(), changed_users: None },
+        Memberships "memberships_named" => PeerResponse::Memberships { changes: Vec::new(), served: None, others: Vec::new(), changed_users: Some((5, vec![ann()])) },
+        Memberships "memberships_of_many" => PeerResponse::Memberships { changes: Vec::new(), served: None, others: vec![vec![(room(), None, 5)]], changed_users: None },
         Activity "activity" => PeerResponse::Activity { rooms: vec![Some((41, 30, 1_700_000_000_000)), None] },
         RoomsPart "rooms_part" => PeerResponse::RoomsPart { rooms: vec![session_room()] },
         Rooms "rooms" => PeerResponse::Rooms { rooms: vec![session_room()] },
@@ -202,7 +202,7 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Rpc "rpc" => PeerResponse::Rpc { data: "{}".into() },
         RpcFailed "rpc_failed" => PeerResponse::RpcFailed { refusal: Refusal { message: "no".into(), ..Refusal::new(0, ErrorCode::Forbidden) } },
         NodeReport "node_report" => PeerResponse::NodeReport { json: "{}".into() },
-        Metrics "figures" => PeerResponse::Metrics { figures: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
+        Metrics "figures" => PeerResponse::Metrics { metrics: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
         NotOwner "elsewhere" => PeerResponse::NotOwner,
         Unavailable "unavailable" => PeerResponse::Unavailable,
     })

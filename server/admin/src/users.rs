@@ -25,7 +25,7 @@ pub async fn ensure(auth: &Auth, users: Vec<UserSpec>, sign_in_as: Option<String
     }
     let label = sign_in_as.as_deref();
     let entries = stream::iter(users).map(|spec| ensure_one(auth, spec, label)).buffered(CONCURRENCY);
-    Ok(AdminResponse::EnsuredUsers { people: entries.try_collect().await? })
+    Ok(AdminResponse::EnsuredUsers { users: entries.try_collect().await? })
 }
 
 async fn ensure_one(auth: &Auth, spec: UserSpec, label: Option<&str>) -> Result<EnsuredUser, auth::Error> {

@@ -246,9 +246,9 @@ impl From<Expected> for Expect {
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {
-            Error::Unknown(reason) | Error::Unusable(reason) => Self::Unknown { why: reason },
-            Error::ReadOnly(reason) => Self::ReadOnly { why: reason },
-            Error::Corrupt(reason) => Self::Corrupt { why: reason },
+            Error::Unknown(reason) | Error::Unusable(reason) => Self::Unknown { reason },
+            Error::ReadOnly(reason) => Self::ReadOnly { reason },
+            Error::Corrupt(reason) => Self::Corrupt { reason },
             Error::MissingBlock { slot, block } => Self::MissingBlock { slot, block },
         }
     }

@@ -89,8 +89,8 @@ mod tests {
         let key = RowKey { table: 1, partition: Bytes::from_static(b"\x00\xff"), sort: Bytes::new() };
         let frames = [
             Frame::Ping {},
-            Frame::Request { id: u64::MAX, within_ms: 7, call: Call::Get { key } },
-            Frame::Response { id: 1, answered: Response::Row { row: None } },
+            Frame::Request { id: u64::MAX, timeout_ms: 7, call: Call::Get { key } },
+            Frame::Response { id: 1, response: Response::Row { row: None } },
         ];
         let mut bytes = Vec::new();
         frames.iter().for_each(|frame| encode(frame, &mut bytes));
@@ -127,7 +127,7 @@ mod tests {
         let sort = Bytes::from(vec![0xff; KEY_BYTES_MAX]);
         let put = Call::Put { key, value: row.clone(), expect: Expected::Version(u64::MAX) };
         let found = Response::Rows { rows: vec![FoundRow { sort, value: row, stamp: u64::MAX }], more: true };
-        for frame in [Frame::Request { id: u64::MAX, within_ms: u32::MAX, call: put }, Frame::Response { id: u64::MAX, answered: found }] {
+        for frame in [Frame::Request { id: u64::MAX, timeout_ms: u32::MAX, call: put }, Frame::Response { id: u64::MAX, response: found }] {
             let mut bytes = Vec::new();
             encode(&frame, &mut bytes);
             assert!(bytes.len() <= LENGTH_BYTES + FRAME_BYTES_MAX);

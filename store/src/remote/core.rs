@@ -193,7 +193,7 @@ impl<T> Core<T> {
                 let resend = call.is_read().then(|| call.clone());
                 self.sent.insert(id, InFlight { call: resend, is_plain, bytes: call_bytes, deadline_ms, waiter: Some(waiter) });
                 let timeout_ms = u32::try_from(deadline_ms.saturating_sub(now_ms)).unwrap_or(u32::MAX);
-                frames.push(Frame::Request { id, within_ms: timeout_ms, call });
+                frames.push(Frame::Request { id, timeout_ms, call });
             }
         }
     }
@@ -302,7 +302,7 @@ mod tests {
         frames.iter().map(|frame| if let Frame::Request { id, .. } = frame { *id } else { 0 }).collect()
     }
     fn response(id: u64) -> Frame {
-        Frame::Response { id, answered: Response::Applied {} }
+        Frame::Response { id, response: Response::Applied {} }
     }
 
     #[test]

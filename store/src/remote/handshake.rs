@@ -31,7 +31,7 @@ pub async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Resu
     let secret = secret.current().await?;
     let mut decoder = Decoder::default();
     let node_nonce = nonce()?;
-    write_frame(stream, &Frame::Hello { speaks: VersionRange::SUPPORTED, nonce: node_nonce.clone() }).await?;
+    write_frame(stream, &Frame::Hello { versions: VersionRange::SUPPORTED, nonce: node_nonce.clone() }).await?;
     let (store_nonce, proof) = match read_frame(stream, &mut decoder).await? {
         Frame::Challenge { version, .. } if version < VersionRange::SUPPORTED.newest => {
             return Err(HandshakeError::Refused("the store process runs an older release; upgrade it before the nodes"));
@@ -58,7 +58,7 @@ pub async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Resu
 /// Continues the node's side of a reconnection. The store process may have restarted on other data, or without its volume.
 pub async fn check_store(stream: &mut impl Stream, decoder: &mut Decoder, expected: Uuid) -> Result<(), HandshakeError> {
     let call = Call::Get { key: StoreIdentity::key_of().into() };
-    write_frame(stream, &Frame::Request { id: 0, within_ms: 3_000, call }).await?;
+    write_frame(stream, &Frame::Request { id: 0, timeout_ms: 3_000, call }).await?;
     let Frame::Response { response: Response::Row { row }, .. } = read_frame(stream, decoder).await? else {
         return Err(io::Error::other("cannot read the store's identity").into());
     };
@@ -103,7 +103,7 @@ pub async fn server_handshake(
         supported.oldest = supported.oldest.max(1 + level.0);
     }
     let Some(version) = supported.negotiate(versions) else {
-        write_frame(stream, &Frame::Refused { why: Refusal::Version }).await?;
+        write_frame(stream, &Frame::Refused { reason: Refusal::Version }).await?;
         let is_outdated = versions.newest < VersionRange::SUPPORTED.oldest;
         let reason = if is_outdated { OUTDATED_NODE } else { "the node's release is too old or too new for this store" };
         return Err(HandshakeError::Refused(reason));
@@ -118,11 +118,11 @@ pub async fn server_handshake(
     let is_authenticated =
         matches!(read_frame(stream, &mut decoder).await?, Frame::Proof { proof } if secret.is_proof(Side::Node, &nonces, &proof));
     if !is_authenticated {
-        write_frame(stream, &Frame::Refused { why: Refusal::Secret }).await?;
+        write_frame(stream, &Frame::Refused { reason: Refusal::Secret }).await?;
         return Err(HandshakeError::Refused("wrong secret"));
     }
     let Some(welcome) = welcome else {
-        write_frame(stream, &Frame::Refused { why: Refusal::Full }).await?;
+        write_frame(stream, &Frame::Refused { reason: Refusal::Full }).await?;
         return Err(HandshakeError::Refused("connection limit reached"));
     };
     decoder.trust();

@@ -217,7 +217,7 @@ impl<S: Journal + Records> Service<S> {
                     let window = if is_plain { &mut plain } else { &mut urgent };
                     window.release(call_bytes);
                     metrics().served.increment(1);
-                    connection.send(&Frame::Response { id, answered });
+                    connection.send(&Frame::Response { id, response: answered });
                     if connection.out.lock().len() > self.config.response_bytes_max {
                         return record_violation(FrameError::OverWindow);
                     }

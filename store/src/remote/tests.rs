@@ -48,7 +48,7 @@ impl RawClient {
         let _ = write_frame(&mut self.stream, &frame).await;
     }
     async fn request(&mut self, id: u64, call: Call) {
-        self.send(Frame::Request { id, within_ms: 10_000, call }).await;
+        self.send(Frame::Request { id, timeout_ms: 10_000, call }).await;
     }
     /// Returns `None` if the server disconnected.
     async fn receive(&mut self) -> Option<Frame> {
@@ -75,11 +75,11 @@ fn get() -> Call {
 async fn a_client_without_the_secret_is_rejected() {
     let server = serve(Arc::default(), |_| {}).await;
     let mut raw = RawClient::connect(&server).await;
-    raw.send(Frame::Hello { speaks: VersionRange::SUPPORTED, nonce: nonce().unwrap() }).await;
+    raw.send(Frame::Hello { versions: VersionRange::SUPPORTED, nonce: nonce().unwrap() }).await;
     let Some(Frame::Challenge { proof, .. }) = raw.receive().await else { panic!("no challenge") };
     // A reflected proof must be rejected.
     raw.send(Frame::Proof { proof }).await;
-    assert_eq!(raw.receive().await, Some(Frame::Refused { why: Refusal::Secret }));
+    assert_eq!(raw.receive().await, Some(Frame::Refused { reason: Refusal::Secret }));
     assert_eq!(raw.receive().await, None);
 }
 
@@ -89,10 +89,10 @@ async fn only_the_previous_release_connects_and_only_until_the_feature_level_ris
     let server = serve(store.clone(), |_| {}).await;
     let hello = async |newest| {
         let mut raw = RawClient::connect(&server).await;
-        raw.send(Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await;
+        raw.send(Frame::Hello { versions: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await;
         raw.receive().await
     };
-    let refused = Some(Frame::Refused { why: Refusal::Version });
+    let refused = Some(Frame::Refused { reason: Refusal::Version });
     assert_eq!([hello(1).await, hello(4).await], [refused.clone(), refused.clone()]);
     crate::level::raise(&*store, Capability::PREVIOUS.level()).await.unwrap();
     assert!(matches!(hello(5).await, Some(Frame::Challenge { version: 5, .. })));
@@ -104,7 +104,7 @@ async fn only_the_previous_release_connects_and_only_until_the_feature_level_ris
 async fn listener_with_node(newest: u16) -> (TcpListener, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-    write_frame(&mut stream, &Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await.unwrap();
+    write_frame(&mut stream, &Frame::Hello { versions: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await.unwrap();
     (listener, stream)
 }
 
@@ -150,8 +150,8 @@ async fn a_call_before_the_handshake_closes_the_connection() {
 async fn an_incompatible_version_is_rejected() {
     let server = serve(Arc::default(), |_| {}).await;
     let mut raw = RawClient::connect(&server).await;
-    raw.send(Frame::Hello { speaks: VersionRange { oldest: 900, newest: 901 }, nonce: nonce().unwrap() }).await;
-    assert_eq!(raw.receive().await, Some(Frame::Refused { why: Refusal::Version }));
+    raw.send(Frame::Hello { versions: VersionRange { oldest: 900, newest: 901 }, nonce: nonce().unwrap() }).await;
+    assert_eq!(raw.receive().await, Some(Frame::Refused { reason: Refusal::Version }));
 }
 
 #[tokio::test]
@@ -205,7 +205,7 @@ async fn invalid_calls_disconnect_only_their_sender() {
         raw.request(1, call).await;
         assert_eq!(raw.receive().await, None, "{description:.100}");
         other.request(1, get()).await;
-        assert_eq!(other.receive().await, Some(Frame::Response { id: 1, answered: Response::Row { row: None } }));
+        assert_eq!(other.receive().await, Some(Frame::Response { id: 1, response: Response::Row { row: None } }));
     }
 }
 

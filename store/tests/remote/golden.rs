@@ -14,13 +14,13 @@ fn frames() -> Vec<(String, Frame)> {
     let nonce = || Bytes::from_static(&[7; 32]);
     let versions = VersionRange { oldest: 1, newest: 1 };
     let mut frames = vec![
-        ("hello", Frame::Hello { speaks: versions, nonce: nonce() }),
+        ("hello", Frame::Hello { versions, nonce: nonce() }),
         ("challenge", Frame::Challenge { version: 1, nonce: nonce(), proof: nonce() }),
         ("proof", Frame::Proof { proof: nonce() }),
         ("welcome", Frame::Welcome(Welcome { grant: 9, calls_max: 2_048, bytes_max: 16_777_216 })),
-        ("refused_version", Frame::Refused { why: Refusal::Version }),
-        ("refused_secret", Frame::Refused { why: Refusal::Secret }),
-        ("refused_full", Frame::Refused { why: Refusal::Full }),
+        ("refused_version", Frame::Refused { reason: Refusal::Version }),
+        ("refused_secret", Frame::Refused { reason: Refusal::Secret }),
+        ("refused_full", Frame::Refused { reason: Refusal::Full }),
         ("ping", Frame::Ping {}),
         ("pong", Frame::Pong {}),
     ];
@@ -44,7 +44,7 @@ fn frames() -> Vec<(String, Frame)> {
         ("delete", Call::Delete { key: key() }),
         ("partitions", Call::Partitions { after: partition(), limit: 100 }),
     ];
-    frames.extend(calls.map(|(name, call)| (name, Frame::Request { id: 5, within_ms: 5_000, call })));
+    frames.extend(calls.map(|(name, call)| (name, Frame::Request { id: 5, timeout_ms: 5_000, call })));
     let row = || FoundRow { sort: bytes("ann"), value: bytes("row"), stamp: 5 };
     let failed = Response::Failed;
     let responses = [
@@ -61,12 +61,12 @@ fn frames() -> Vec<(String, Frame)> {
         ("answer_put", Response::Put { version: 4 }),
         ("answer_conflict", Response::Conflict { version: 3 }),
         ("answer_written", Response::Written {}),
-        ("answer_unknown", failed(Failure::Unknown { why: "why".into() })),
-        ("answer_read_only", failed(Failure::ReadOnly { why: "why".into() })),
-        ("answer_corrupt", failed(Failure::Corrupt { why: "why".into() })),
+        ("answer_unknown", failed(Failure::Unknown { reason: "why".into() })),
+        ("answer_read_only", failed(Failure::ReadOnly { reason: "why".into() })),
+        ("answer_corrupt", failed(Failure::Corrupt { reason: "why".into() })),
         ("answer_missing_block", failed(Failure::MissingBlock { slot: 255, block: 42 })),
     ];
-    frames.extend(responses.map(|(name, answered)| (name, Frame::Response { id: 5, answered })));
+    frames.extend(responses.map(|(name, response)| (name, Frame::Response { id: 5, response })));
     frames.into_iter().map(|(name, frame)| (name.to_owned(), frame)).collect()
 }
 
@@ -98,5 +98,5 @@ fn unknown_fields_are_ignored() {
     let mut decoder = Decoder::default();
     decoder.push(&(payload.len() as u32).to_be_bytes());
     decoder.push(payload);
-    assert_eq!(decoder.frame(), Ok(Some(Frame::Response { id: 7, answered: Response::Put { version: 1 } })));
+    assert_eq!(decoder.frame(), Ok(Some(Frame::Response { id: 7, response: Response::Put { version: 1 } })));
 }

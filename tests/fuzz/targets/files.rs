@@ -151,12 +151,12 @@ fn history_seeds() -> Vec<Vec<u8>> {
             custom: None,
         });
         entries.push(Entry::Sent { request });
-        entries.push(Entry::Delivered { room, seen: ObservedEvent::of(event) });
+        entries.push(Entry::Delivered { room, event: ObservedEvent::of(event) });
         entries.push(Entry::Acked { room, cmid, seq: Some(event.seq) });
     }
     let seen = events.iter().map(ObservedEvent::of).collect();
     entries.extend([Entry::Lost {}, Entry::Hello { resume: vec![at(3)] }, Entry::Ready { heads: vec![at(3)] }]);
-    entries.push(Entry::Page { room, asked: 0, fill: false, from: 1, to: 3, head: 3, seen });
+    entries.push(Entry::Page { room, requested: 0, fill: false, from: 1, to: 3, head: 3, events: seen });
     entries.push(Entry::End { unknown: vec![RequestKey { room, cmid: events[2].cmid }], have: vec![at(3)] });
     entries.extend([Entry::Plan { fault: "kill -9".into(), times: 1 }, Entry::Fault { fault: "kill -9".into() }]);
     entries.push(Entry::Final { room, base: 0, head: 3, events });

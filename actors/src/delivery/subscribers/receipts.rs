@@ -53,7 +53,7 @@ impl Entry {
 impl Subscribers {
     /// Sends the receipts of a room that this node owns. If it returns a head, they wait until the caller has read the room's messages up
     /// to that head and called `finish_receipt_load`.
-    pub(in crate::delivery) fn route_receipts(&self, Read { room, marks }: Read) -> Option<u64> {
+    pub(in crate::delivery) fn route_receipts(&self, Read { room, marks: markers }: Read) -> Option<u64> {
         let mut shard = self.shard(room).lock();
         let entry = shard.get_mut(&room)?;
         let view = entry.view.as_deref()?;
@@ -63,14 +63,14 @@ impl Subscribers {
             entry.receipts = Some(Receipts::starting_at(view));
         }
         let batch = match entry.receipts.as_deref_mut() {
-            None => for_everyone(marks),
-            Some(Receipts::Ready(log)) if log.is_loaded() || !is_large => log.record(marks, is_large),
+            None => for_everyone(markers),
+            Some(Receipts::Ready(log)) if log.is_loaded() || !is_large => log.record(markers, is_large),
             Some(Receipts::Loading { markers: waiting, .. }) => {
-                waiting.extend(marks.into_iter().take(WAITING_MAX.saturating_sub(waiting.len())));
+                waiting.extend(markers.into_iter().take(WAITING_MAX.saturating_sub(waiting.len())));
                 return None;
             }
             Some(receipts) => {
-                *receipts = Receipts::Loading { head, events: Vec::new(), marks };
+                *receipts = Receipts::Loading { head, events: Vec::new(), markers };
                 return Some(head);
             }
         };

@@ -164,7 +164,7 @@ impl PendingJoin<'_> {
             }
             let events: Vec<&Arc<Event>> = missed.iter().chain(&since).collect();
             send_events((peers, &self.subscribers.tracer), room, &[subscriber], &events);
-            peers.send(subscriber, &PeerMessage::Subscribed { room, view: view.clone().into(), ask: request_id });
+            peers.send(subscriber, &PeerMessage::Subscribed { room, view: view.clone().into(), request_id });
             entry.remote.get_or_insert_default().subscriptions.add_follower(subscriber);
             true
         })
@@ -183,7 +183,7 @@ impl PendingJoin<'_> {
             let request_id = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id()).ok_or(false)?;
             self.subscribers.start_deadline(room, owner);
             if std::mem::replace(&mut remote.sent_request, request_id) != request_id {
-                self.subscribers.peers.send(owner, &PeerMessage::Subscribe { room, known: None, ask: request_id, view: None });
+                self.subscribers.peers.send(owner, &PeerMessage::Subscribe { room, known: None, request_id, view: None });
             }
             Ok(remote.progress.clone().notified_owned())
         });
@@ -257,7 +257,7 @@ impl Subscribers {
         match action {
             EventsAction::Unwanted => _ = self.peers.send(owner, &PeerMessage::Unsubscribe { room }),
             EventsAction::Resubscribe(known) => {
-                _ = self.peers.send(owner, &PeerMessage::Subscribe { room, known: Some(known), ask: request_id, view: None })
+                _ = self.peers.send(owner, &PeerMessage::Subscribe { room, known: Some(known), request_id, view: None })
             }
             // One task receives an owner's messages, so no other broadcast of this room can intervene.
             EventsAction::Broadcast => {
@@ -334,7 +334,7 @@ fn subscribed_rooms(shard: &mut FastMap<RoomId, Entry>, filter: &impl Fn(RoomId)
 impl Entry {
     /// Builds a subscription request from the local head.
     pub(super) fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
-        PeerMessage::Subscribe { room, known: self.head(), ask: request_id, view: self.view.as_deref().cloned().map(Into::into) }
+        PeerMessage::Subscribe { room, known: self.head(), request_id, view: self.view.as_deref().cloned().map(Into::into) }
     }
     pub(super) fn head(&self) -> Option<u64> {
         self.view.as_deref().map(|view| view.head)

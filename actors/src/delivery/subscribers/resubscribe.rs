@@ -61,7 +61,10 @@ impl Subscribers {
         let mut shard = self.shard(request.room).lock();
         let entry = shard.get_mut(&request.room).filter(|_| reader.owner(request.room).is_none())?;
         let view = entry.view.as_deref().filter(|view| view.head == request.view.head)?;
-        batches.add(request.subscriber, PeerMessage::Subscribed { room: request.room, view: view.clone().into(), ask: request.request_id });
+        batches.add(
+            request.subscriber,
+            PeerMessage::Subscribed { room: request.room, view: view.clone().into(), request_id: request.request_id },
+        );
         entry.remote.get_or_insert_default().subscriptions.add_follower(request.subscriber);
         Some(view.online)
     }

@@ -20,7 +20,7 @@ impl Core {
         let block = Block::encode_events(events.iter().map(|event| &**event));
         let append = Append { slot: self.slot, epoch: self.epoch, head: self.head, batch: batch_id(self.epoch, self.head), block };
         let append = if events.iter().all(|event| event.body.is_removal()) { append.into_removal() } else { append };
-        effects.push(Effect::Append { append: append.clone(), again: false });
+        effects.push(Effect::Append { append: append.clone(), is_retry: false });
         self.in_flight = Some(InFlight { append, events, bytes });
     }
 
@@ -43,7 +43,7 @@ impl Core {
             Ok(Appended::Moved { epoch, .. }) if epoch > self.epoch => self.stop(Stop::Superseded { epoch }, effects),
             Ok(_) => self.stop(Stop::Moved, effects),
             Err(Error::Unknown(_)) => {
-                effects.push(Effect::Append { append: append.clone(), again: true });
+                effects.push(Effect::Append { append: append.clone(), is_retry: true });
                 self.in_flight = Some(InFlight { append, events, bytes });
             }
             Err(Error::ReadOnly(_)) => self.stop(Stop::ReadOnly, effects),

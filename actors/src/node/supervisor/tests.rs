@@ -161,7 +161,7 @@ async fn events_submitted_directly_to_a_later_activation_are_not_journaled() {
     table.slots[usize::from(slot.0)].grant += 1;
     assert!(node.services.ring.update(table));
     // The slot runs first and starts its next activation. The room handles the request before it learns of that.
-    node.services.router.slot(slot).cast(SlotMessage::PlacementChanged { before: node.services.ring.node() }).unwrap();
+    node.services.router.slot(slot).cast(SlotMessage::PlacementChanged { previous_owner: node.services.ring.node() }).unwrap();
     let lost = submit(&node, header(room, 1), post("of an activation that has ended"));
     assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
     assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);

@@ -73,18 +73,18 @@ impl SharedState {
     }
 
     /// Passes on the result of the append in flight.
-    pub(super) fn appended(&self, activation: u16, answer: Result<Appended, Error>, reserved: Reservation) {
-        if matches!(answer, Ok(Appended::Applied))
+    pub(super) fn appended(&self, activation: u16, result: Result<Appended, Error>, reserved: Reservation) {
+        if matches!(result, Ok(Appended::Applied))
             && let Some(mut update) = self.try_lock()
         {
             // Only the actor can activate the rooms that wait for this result.
             if update.state().activation == activation && update.state().pending_rooms.is_empty() {
-                update.step(Input::Appended(answer));
+                update.step(Input::Appended(result));
                 return update.finish();
             }
             update.finish();
         }
-        let _ = self.actor.cast(SlotMessage::Appended { activation, answer, reserved });
+        let _ = self.actor.cast(SlotMessage::Appended { activation, result, reserved });
     }
 
     /// Ends the gap after `batch`, and appends what has collected in it.

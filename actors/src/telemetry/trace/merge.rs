@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn no_step_precedes_its_cause_despite_clock_skew() {
         // Node 1 is a second ahead, node 3 half a second behind.
-        let written = || Step::Written { lot: 0, connections: 1, waiting: 0, users: Vec::new() };
+        let written = || Step::Written { worker: 0, connections: 1, waiting: 0, users: Vec::new() };
         let one = trace(vec![(1_000_000, Step::Received {}), (1_000_010, Step::Forwarded { to: 2 }), (1_000_400, written())]);
         let two =
             trace(vec![(50, Step::ReceivedByOwner { from: 1 }), (60, Step::Admitted {}), (200, Step::Broadcast { nodes: vec![1, 3] })]);

@@ -59,7 +59,7 @@ impl WriteTrace {
     /// The batch was written to `connections` connections and is still in the outbox of `waiting`. `users` lists the first recipients.
     pub fn record_write(&self, worker: u16, connections: u32, waiting: u32, users: Vec<UserId>) {
         for cmid in &*self.cmids {
-            self.tracer.record_step(*cmid, Step::Written { lot: worker, connections, waiting, users: users.clone() });
+            self.tracer.record_step(*cmid, Step::Written { worker, connections, waiting, users: users.clone() });
         }
     }
 }

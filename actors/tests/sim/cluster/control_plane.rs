@@ -31,7 +31,7 @@ impl ControlPlane {
     pub fn new(nodes: u64, oracle: &mut Oracle) -> (Self, Vec<NodeId>) {
         let mut control_plane = Self { log: Vec::new(), state: State::default() };
         let first = NodeId(1);
-        control_plane.commit(Command::Bootstrap { cluster: 7, node: first, spec: spec(1), slots: SLOTS, above: 0 }, oracle);
+        control_plane.commit(Command::Bootstrap { cluster: 7, node: first, spec: spec(1), slots: SLOTS, highest_grant: 0 }, oracle);
         let mut ids = vec![first];
         for number in 2..=nodes {
             ids.extend(control_plane.join(number, oracle));

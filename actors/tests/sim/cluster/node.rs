@@ -119,7 +119,7 @@ impl Node {
                     let mut frames = frames.into_iter();
                     for requests in frames.by_ref() {
                         let sent = requests.iter().cloned().map(|request| self.inject_cmid_bug(request)).collect();
-                        if !self.send(to, &PeerMessage::Requests { room, requests: sent, followed: Vec::new() }) {
+                        if !self.send(to, &PeerMessage::Requests { room, requests: sent, traced: Vec::new() }) {
                             self.pending.mark_unsent(&requests);
                             break;
                         }

@@ -42,7 +42,7 @@ fn failed_report() -> RunReport {
     report.exit_code = 1;
     report.integrity.lost = 3;
     let description = "user 7 never got seq 41: \"<img>\"".to_owned();
-    report.integrity.violations = vec![ReportedViolation { kind: Offending::Lost, room: "r-1".into(), seq: Some(41), description }];
+    report.integrity.violations = vec![ReportedViolation { kind: ViolationKind::Lost, room: "r-1".into(), seq: Some(41), description }];
     report
 }
 

@@ -334,7 +334,7 @@ impl User {
                 Ok(None) => break None,
                 Err(error) => {
                     let description = format!("user {}: {error}", self.core().number);
-                    shared.accounting.borrow_mut().ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
+                    shared.accounting.borrow_mut().ledger.violations.add(ViolationKind::Wrong, RoomId::default(), None, description);
                     break Some(DisconnectReason::Lost(Cause::Reset));
                 }
             }

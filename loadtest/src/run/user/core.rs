@@ -287,7 +287,7 @@ impl Core {
         let room = &mut self.rooms[room_index];
         if self.pending.len() >= IN_FLIGHT_MAX {
             let description = format!("user {} has {IN_FLIGHT_MAX} requests in flight, so this one was not sent", self.number);
-            return accounting.ledger.violations.add(Offending::Wrong, room.id, None, description);
+            return accounting.ledger.violations.add(ViolationKind::Wrong, room.id, None, description);
         }
         let target = match kind {
             ActionKind::Edit => room.last_own_seq,
@@ -397,7 +397,7 @@ impl Core {
             for (from, to) in room.cursor.take_holes() {
                 for seq in from..=to.min(from + 100) {
                     let description = format!("seq {seq} was not sent to user {}, while the one after {to} was", self.number);
-                    accounting.ledger.violations.add(Offending::Lost, room.id, Some(seq), description);
+                    accounting.ledger.violations.add(ViolationKind::Lost, room.id, Some(seq), description);
                 }
             }
         }

@@ -263,9 +263,9 @@ fn duplicated_reordered_and_unauthorised_events_are_named_violations() {
     assert_eq!(
         fixture.violations(),
         [
-            (Offending::Duplicated, "message 1 of user 9 at seq 2 was sent to user 3 a second time on one connection"),
-            (Offending::Reordered, "message 2 of user 9 at seq 3 was sent to user 3 after events that follow it"),
-            (Offending::Unauthorised, "message 4 of user 9 at seq 5 was delivered to user 3, who is not a member"),
+            (ViolationKind::Duplicated, "message 1 of user 9 at seq 2 was sent to user 3 a second time on one connection"),
+            (ViolationKind::Reordered, "message 2 of user 9 at seq 3 was sent to user 3 after events that follow it"),
+            (ViolationKind::Unauthorised, "message 4 of user 9 at seq 5 was delivered to user 3, who is not a member"),
         ]
     );
 }
@@ -283,7 +283,7 @@ fn batched_events_are_checked_as_separate_deliveries() {
     fixture.receive(frame(&[2, 3]));
     assert_eq!(
         fixture.violations(),
-        [(Offending::Duplicated, "message 3 of user 9 at seq 4 was sent to user 3 a second time on one connection")]
+        [(ViolationKind::Duplicated, "message 3 of user 9 at seq 4 was sent to user 3 a second time on one connection")]
     );
     assert_eq!(fixture.done(ActionKind::Deliver), 4);
 }
@@ -301,7 +301,7 @@ fn skipped_event_is_lost_even_if_a_page_contains_it() {
     fixture.receive(ServerEvent::History(page));
     assert!(fixture.core.is_settled(&[4]));
     fixture.core.end(&mut fixture.accounting, &mut Effects::default());
-    assert_eq!(fixture.violations(), [(Offending::Lost, "seq 3 was not sent to user 3, while the one after 3 was")]);
+    assert_eq!(fixture.violations(), [(ViolationKind::Lost, "seq 3 was not sent to user 3, while the one after 3 was")]);
 }
 
 #[test]
@@ -350,7 +350,7 @@ fn room_missing_from_ready_is_lost() {
     fixture.disconnect();
     fixture.core.hello(String::new(), Timing { intended_us: 0, actual_us: 0 }, &mut Effects::default());
     fixture.receive(ServerEvent::Ready(Ready { rooms: Vec::new(), ..ready(1) }));
-    assert_eq!(fixture.violations(), [(Offending::Lost, "user 3 is a member, but `ready` did not list the room")]);
+    assert_eq!(fixture.violations(), [(ViolationKind::Lost, "user 3 is a member, but `ready` did not list the room")]);
 }
 
 fn busy(id: u32, retry_after_ms: u32) -> ServerEvent {
@@ -401,7 +401,7 @@ fn checkpoint_reports_a_skipped_event_once() {
     fixture.receive(ServerEvent::Event(events[0].clone()));
     fixture.receive(ServerEvent::Event(events[2].clone()));
     fixture.core.report_skipped(&mut fixture.accounting);
-    assert_eq!(fixture.accounting.ledger.violations.count(Offending::Lost), 1);
+    assert_eq!(fixture.accounting.ledger.violations.count(ViolationKind::Lost), 1);
     fixture.disconnect();
     assert_eq!((fixture.violations().len(), fixture.accounting.ledger.last_seq(0)), (1, 4));
 }

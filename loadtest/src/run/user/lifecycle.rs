@@ -41,7 +41,7 @@ impl User {
             let (outcome, next_target) = match self.connect(backoff.intended_us, &shared).await {
                 Ok((DisconnectReason::Fatal(code), _)) => {
                     let description = format!("user {} was disconnected with {code}, which forbids reconnecting", self.core().number);
-                    shared.accounting.borrow_mut().ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
+                    shared.accounting.borrow_mut().ledger.violations.add(ViolationKind::Wrong, RoomId::default(), None, description);
                     return;
                 }
                 Ok((reason, was_ready)) => {

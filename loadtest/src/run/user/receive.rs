@@ -47,7 +47,7 @@ impl Core {
             }
             PeekedFrame::Malformed(reason) => {
                 let description = format!("user {} received a malformed message: {reason}", self.number);
-                accounting.ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
+                accounting.ledger.violations.add(ViolationKind::Wrong, RoomId::default(), None, description);
             }
         }
     }
@@ -65,7 +65,7 @@ impl Core {
                 let Some(room_index) = self.room_index(gap.room, accounting) else { return };
                 if !self.rooms[room_index].cursor.on_gap(gap.from, gap.to) {
                     let description = format!("user {} received an unexpected gap from {} to {}", self.number, gap.from, gap.to);
-                    accounting.ledger.violations.add(Offending::Wrong, gap.room, Some(gap.from), description);
+                    accounting.ledger.violations.add(ViolationKind::Wrong, gap.room, Some(gap.from), description);
                 }
                 self.fill(room_index, now_us, fx);
             }
@@ -104,7 +104,7 @@ impl Core {
         }
         for room in self.rooms.iter().filter(|room| !ready.rooms.iter().any(|state| state.room == room.id)) {
             let description = format!("user {} is a member, but `ready` did not list the room", self.number);
-            accounting.ledger.violations.add(Offending::Lost, room.id, None, description);
+            accounting.ledger.violations.add(ViolationKind::Lost, room.id, None, description);
         }
         self.check_caught_up(now_us, accounting);
         self.pump(now_us, fx);
@@ -137,7 +137,7 @@ impl Core {
         let room_index = number.and_then(|number| self.rooms.binary_search_by_key(number, |room| room.number).ok());
         if room_index.is_none() {
             let description = format!("user {} received the room's state without being a member", self.number);
-            accounting.ledger.violations.add(Offending::Unauthorised, id, None, description);
+            accounting.ledger.violations.add(ViolationKind::Unauthorised, id, None, description);
         }
         room_index
     }
@@ -149,7 +149,7 @@ impl Core {
         let Some(room_index) = room_index else {
             let name = self.decode_event(body).map_or_else(|| "an event".to_owned(), |event| event_name(&event));
             let description = format!("{name} at seq {seq} was delivered to user {}, who is not a member", self.number);
-            return accounting.ledger.violations.add(Offending::Unauthorised, id, Some(seq), description);
+            return accounting.ledger.violations.add(ViolationKind::Unauthorised, id, Some(seq), description);
         };
         let number = self.rooms[room_index].number;
         let lookup = match accounting.ledger.lookup(number, seq, hash, self.format) {
@@ -162,7 +162,7 @@ impl Core {
         if self.recording
             && let Some(event) = self.decode_event(body)
         {
-            fx.record.push(Entry::Delivered { room: id, seen: ObservedEvent::of(&event) });
+            fx.record.push(Entry::Delivered { room: id, event: ObservedEvent::of(&event) });
         }
         let entry = if let Lookup::Found(entry) = lookup { Some(entry) } else { None };
         if let Some(sdk) = &mut self.sdk
@@ -192,12 +192,12 @@ impl Core {
             Delivery::AlreadyPaged => return,
             Delivery::Duplicate => {
                 let description = format!("{} at seq {seq} was sent to user {number} a second time on one connection", name());
-                accounting.ledger.violations.add(Offending::Duplicated, room.id, Some(seq), description);
+                accounting.ledger.violations.add(ViolationKind::Duplicated, room.id, Some(seq), description);
                 return;
             }
             Delivery::Reordered => {
                 let description = format!("{} at seq {seq} was sent to user {number} after events that follow it", name());
-                accounting.ledger.violations.add(Offending::Reordered, room.id, Some(seq), description);
+                accounting.ledger.violations.add(ViolationKind::Reordered, room.id, Some(seq), description);
             }
             // The skipped seqs are reported when the connection ends, unless they arrive late.
             Delivery::Skipped { .. } => self.fill(room_index, now_us, fx),
@@ -302,7 +302,7 @@ impl Core {
                 room.cursor.fill_at_us = Some(now_us + delay_ms.map_or(FILL_RETRY_DELAY_US, |ms| u64::from(ms) * 1000));
                 if !refusal.code.is_temporary() {
                     let description = format!("user {} is a member but cannot read the room: {}", self.number, refusal.code.text());
-                    accounting.ledger.violations.add(Offending::Lost, room.id, None, description);
+                    accounting.ledger.violations.add(ViolationKind::Lost, room.id, None, description);
                 }
             }
         }
@@ -334,12 +334,12 @@ impl Core {
         let History { from, to, head, events, .. } = page;
         self.record(fx, || Entry::Page {
             room,
-            asked: requested_us,
+            requested: requested_us,
             fill,
             from,
             to,
             head,
-            seen: events.iter().map(ObservedEvent::of).collect(),
+            events: events.iter().map(ObservedEvent::of).collect(),
         });
         if fill {
             self.rooms[room_index].cursor.on_page_end(head);

@@ -183,7 +183,7 @@ impl ViewerThread {
         let mut outcome = Outcome::default();
         if let Some(violation) = &self.pool.violation {
             // With `order_only`, the caller ignores wrong content.
-            let kind = if self.order_only { Offending::Reordered } else { Offending::Wrong };
+            let kind = if self.order_only { ViolationKind::Reordered } else { ViolationKind::Wrong };
             outcome.violations.add(kind, RoomId::default(), None, format!("a viewer's {violation}"));
         }
         self.ended.iter().for_each(|visit| self.check_visit(visit, visit.end, &mut outcome));
@@ -197,7 +197,7 @@ impl ViewerThread {
                     continue;
                 }
             };
-            outcome.violations.add(Offending::Lost, self.room_id(room), None, problem);
+            outcome.violations.add(ViolationKind::Lost, self.room_id(room), None, problem);
         }
         outcome
     }
@@ -210,11 +210,11 @@ impl ViewerThread {
         outcome.due += due.count;
         outcome.delivered += received.count;
         let (kind, problem) = if end < head {
-            (Offending::Lost, format!("viewer {number} never got seq {} to {head}", end + 1))
+            (ViolationKind::Lost, format!("viewer {number} never got seq {} to {head}", end + 1))
         } else if received.count < due.count {
-            (Offending::Lost, format!("viewer {number} got {} of {} messages after seq {start}", received.count, due.count))
+            (ViolationKind::Lost, format!("viewer {number} got {} of {} messages after seq {start}", received.count, due.count))
         } else if received != due {
-            (Offending::Wrong, format!("viewer {number} got messages after seq {start} that the history does not have"))
+            (ViolationKind::Wrong, format!("viewer {number} got messages after seq {start} that the history does not have"))
         } else {
             return;
         };

@@ -104,7 +104,7 @@ pub async fn execute(
             membership.set_moves_in_flight(concurrent_moves).await.map_err(|error| refused(error.into()))?;
             let state = membership.state();
             let moves = plan(&state, usize::MAX).begin.len() + in_flight(&state).count();
-            Ok(ClusterResponse::Rebalancing { moves, at_once: concurrent_moves })
+            Ok(ClusterResponse::Rebalancing { moves, concurrent_moves })
         }
         ClusterAdminCommand::Remove { node: id } => {
             membership.remove(node(id)).await.map_err(|error| refused(error.into()))?;

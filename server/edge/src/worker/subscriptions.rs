@@ -111,6 +111,6 @@ impl IoWorker {
 
     /// Reports the end of a subscription. Every `Join` must be matched by exactly one report, even if it was never applied.
     pub(super) fn report_unsubscribed(&mut self, room: RoomId) {
-        self.emit(WorkerEvent::Unsubscribed { room, lot: self.worker_index, count: 1 });
+        self.emit(WorkerEvent::Unsubscribed { room, worker: self.worker_index, count: 1 });
     }
 }

@@ -167,7 +167,7 @@ fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) 
     let mut message = Message { text, reply, thread, custom, attachments, ..Message::default() }.with_silent(silent);
     let Some(BatchOrigin { at, thread, broadcast, reply }) = origin else {
         let cmid = key.is_given().then(|| key.cmid(user, room, None));
-        return Ok(Post::New(Item::Submit { user, room, cmid, act: RoomCommand::post(message) }));
+        return Ok(Post::New(Item::Submit { user, room, cmid, command: RoomCommand::post(message) }));
     };
     if at > now_ms() + CLOCK_SKEW_MS {
         return Err(Error::new(ErrorCode::BadRequest, "field `origin.at`: must be a past Unix time in milliseconds"));

@@ -115,7 +115,7 @@ mod tests {
         MergedTrace { cmid, room, user, seq: Some(7), at_us: 0, legs, clocks: vec![(3, -2_500)] }
     }
     fn written(connections: u32, waiting: u32) -> Step {
-        Step::Written { lot: 0, connections, waiting, users: Vec::new() }
+        Step::Written { worker: 0, connections, waiting, users: Vec::new() }
     }
 
     #[test]

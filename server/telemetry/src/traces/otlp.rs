@@ -113,7 +113,7 @@ mod tests {
     #[test]
     fn spans_of_two_nodes_form_one_tree_under_the_caller() {
         let parent = Parent { trace: Uuid::from_u128(0xfeed), span: 0xbeef };
-        let written = Step::Written { lot: 0, connections: 2, waiting: 0, users: Vec::new() };
+        let written = Step::Written { worker: 0, connections: 2, waiting: 0, users: Vec::new() };
         let one = trace(Some(parent), &[(10, Step::Received {}), (11, Step::Forwarded { to: 2 }), (90, Step::Responded { refused: None })]);
         let two = trace(
             Some(parent),
