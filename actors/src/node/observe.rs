@@ -69,10 +69,10 @@ impl Node {
         merged
     }
 
-    /// Traces all messages of a room or user for `for_s` seconds. Returns the number of nodes that started tracing, including this one.
+    /// Traces all messages of a room or user for `duration_s` seconds. Returns the number of nodes that started tracing, including this one.
     pub async fn start_tracing(&self, target: TraceTarget, duration_s: u32) -> usize {
         self.services.subscribers.tracer.start_tracing(target, duration_s);
-        let responses = self.call_all(&PeerRequest::StartTracing { subject: target, duration_s }).await;
+        let responses = self.call_all(&PeerRequest::StartTracing { target, duration_s }).await;
         1 + responses.iter().filter(|(_, response)| *response == PeerResponse::TracingStarted).count()
     }
 

@@ -360,7 +360,7 @@ impl Evaluation<'_> {
         // A former member can still withdraw a reaction.
         context.role = context.role.or(exists.then_some(Role::Guest));
         // An erasure also reaches archived rooms.
-        context.archived &= on || !self.request.order.cmid.is_erasure();
+        context.archived &= on || !self.request.header.cmid.is_erasure();
         self.require(if on || is_text && !exists { Action::React } else { Action::RemoveReaction }, context, &[])?;
         validate::emoji(emoji)?;
         if !self.state.is_reaction_target(target) {

@@ -163,8 +163,8 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Trace "trace" => PeerRequest::Trace { message: TraceQuery::Id { cmid: cmid() } },
         Trace "trace_place" => PeerRequest::Trace { message: TraceQuery::Place { room, seq: 42 } },
         Traces "traces" => PeerRequest::Traces { max: 50 },
-        StartTracing "follow_room" => PeerRequest::StartTracing { subject: TraceTarget::Room(room), duration_s: 600 },
-        StartTracing "follow_user" => PeerRequest::StartTracing { subject: TraceTarget::User(user), duration_s: 600 },
+        StartTracing "follow_room" => PeerRequest::StartTracing { target: TraceTarget::Room(room), duration_s: 600 },
+        StartTracing "follow_user" => PeerRequest::StartTracing { target: TraceTarget::User(user), duration_s: 600 },
         Rpc "rpc" => PeerRequest::Rpc {
             request: schema::peer::RoomRpc { room, user, from_client: true, service: "documents".into(), data: "{}".into() },
         },
