@@ -77,7 +77,7 @@ pub async fn run(command: ClusterCommand, config: &Config, json: bool) -> anyhow
         ClusterCommand::Token => command::ClusterAdminCommand::Token {},
         ClusterCommand::Drain { node } => command::ClusterAdminCommand::Drain { node },
         ClusterCommand::Activate { node } => command::ClusterAdminCommand::Activate { node },
-        ClusterCommand::Rebalance { concurrent_moves } => command::ClusterAdminCommand::Rebalance { concurrent_moves },
+        ClusterCommand::Rebalance { at_once: concurrent_moves } => command::ClusterAdminCommand::Rebalance { concurrent_moves },
         ClusterCommand::Remove { node } => command::ClusterAdminCommand::Remove { node },
     };
     let Some(running) = client::connect(data_dir).await? else {
