@@ -1,13 +1,14 @@
 //! Slots, rooms and sessions: pure cores, the ractor actors that drive them, and the node's directory and subscribers. This crate has no
 //! knowledge of sockets, HTTP, database drivers or node discovery.
 //!
-//! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
-//! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
+//! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `env`, `routing`,
+//! `journal`, `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
 pub mod clock;
 pub mod config;
 mod connect;
 mod delivery;
+pub mod env;
 pub mod error;
 pub mod history;
 mod journal;

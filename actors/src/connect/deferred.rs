@@ -23,9 +23,9 @@ pub(super) fn defer(ctx: &Connector, connection: ConnectionId, waiting: WaitingC
     tracing::debug!(rooms = waiting.rooms.len(), "initial sync completed with unavailable rooms");
     let slots: Vec<SlotId> = waiting.rooms.keys().map(|room| ctx.reader.slot(*room)).collect();
     ctx.subscribers.deferred.lock().add(connection, waiting);
-    let mut jobs = ctx.peers.jobs.lock();
-    slots.into_iter().for_each(|slot| jobs.add_after_failure(slot, Job::Join(connection), ctx.router.elapsed_ms()));
-    ctx.peers.jobs_changed.notify_one();
+    let mut jobs = ctx.env.peers.jobs.lock();
+    slots.into_iter().for_each(|slot| jobs.add_after_failure(slot, Job::Join(connection), ctx.env.router.elapsed_ms()));
+    ctx.env.peers.jobs_changed.notify_one();
 }
 
 /// Returns the worst result for each slot.
@@ -60,8 +60,8 @@ pub async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, waiting:
 }
 
 async fn session_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> Option<Vec<SessionRoom>> {
-    let is_unlinked = ctx.router.session_owner(user).is_some_and(|node| !ctx.peers.linked_nodes().contains(&node));
-    if is_unlinked || ctx.peers.jobs.lock().is_unserved(ctx.router.session_slot(user)) {
+    let is_unlinked = ctx.env.router.session_owner(user).is_some_and(|node| !ctx.env.peers.linked_nodes().contains(&node));
+    if is_unlinked || ctx.env.peers.jobs.lock().is_unserved(ctx.env.router.session_slot(user)) {
         return None;
     }
     initial_sync::try_attach(ctx, user, attachment, false).await.ok()
@@ -80,7 +80,7 @@ async fn join_room(
     let is_refused = omission == Some(Omission::Refused);
     // An owner refuses a damaged room too, but still serves its tail.
     if omission.is_some() && !(is_refused && ctx.reader.tail_outline(room).await.is_ok()) {
-        let is_late = ctx.reader.owner(room).is_none_or(|owner| ctx.peers.recovery.is_either_late(owner));
+        let is_late = ctx.reader.owner(room).is_none_or(|owner| ctx.env.peers.recovery.is_either_late(owner));
         return (room, if is_late || omission == Some(Omission::Unanswered) { Verdict::Failed } else { Verdict::Unserved });
     }
     match try_join(ctx, &prepared.reader, (user, connection), budget, deferred, listed).await {
@@ -96,7 +96,7 @@ async fn join_room(
                 let is_unserved = ctx.reader.owner(room).is_none() && !ctx.reader.is_room_caught_up(room);
                 return (room, if is_unserved { Verdict::Unserved } else { Verdict::Failed });
             }
-            ctx.subscribers.deferred.lock().suspend(room, ctx.router.elapsed_ms() + SUSPENSION_MS);
+            ctx.subscribers.deferred.lock().suspend(room, ctx.env.router.elapsed_ms() + SUSPENSION_MS);
         }
     }
     (room, Verdict::Done)

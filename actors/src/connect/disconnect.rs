@@ -25,12 +25,12 @@ const CONCURRENT_USERS: usize = 64;
 /// Detaches a local connection. Must be called for every attachment, and ends an initial sync that is in progress.
 pub fn detach(ctx: &Connector, user: UserId, connection: ConnectionId) {
     ctx.subscribers.forget_connection(connection);
-    match ctx.router.session_owner(user) {
-        None => detach_at_session_owner(ctx, user, connection, ctx.router.elapsed_ms()),
+    match ctx.env.router.session_owner(user) {
+        None => detach_at_session_owner(ctx, user, connection, ctx.env.router.elapsed_ms()),
         Some(owner) => {
             let unwatched = ctx.presence.detach(user, connection);
             ctx.delivery.unwatch(unwatched);
-            ctx.peers.send(owner, &PeerMessage::Detached { user, connection });
+            ctx.env.peers.send(owner, &PeerMessage::Detached { user, connection });
         }
     }
 }
@@ -44,7 +44,7 @@ pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: Connec
     let unwatched = ctx.presence.detach(user, connection);
     ctx.delivery.unwatch(unwatched);
     // Recorded first, so that a session that activates concurrently sees it. If the session has moved, its new owner runs the delay.
-    if ctx.router.session_owner(user).is_none() {
+    if ctx.env.router.session_owner(user).is_none() {
         ctx.presence.mark_disconnected(user, since_ms);
     }
     ctx.sessions.directory.send_if_active(user, SessionMessage::Event(Input::Detached(connection)));
@@ -56,7 +56,7 @@ pub async fn run(ctx: Weak<Connector>, offline_after: Duration) {
     loop {
         crate::tick::sleep(period).await;
         let Some(ctx) = ctx.upgrade() else { return };
-        set_due_users_offline(&ctx, ctx.router.elapsed_ms(), offline_after.as_millis() as u64).await;
+        set_due_users_offline(&ctx, ctx.env.router.elapsed_ms(), offline_after.as_millis() as u64).await;
         let Some(signal) = ctx.presence.signal_if_none_disconnected() else { continue };
         drop(ctx);
         let _ = tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), signal.notified()).await;
@@ -114,9 +114,9 @@ mod tests {
         assert_eq!(status_and_is_passive(&node), (Status::Online, true));
         node.detach(USER, connection(1));
         assert_eq!(status_and_is_passive(&node), (Status::Online, true));
-        set_due_users_offline(&node.services.connector, node.services.router.elapsed_ms(), AFTER_MS).await;
+        set_due_users_offline(&node.services.connector, node.services.env.router.elapsed_ms(), AFTER_MS).await;
         assert_eq!(status_and_is_passive(&node), (Status::Online, true));
-        set_due_users_offline(&node.services.connector, node.services.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
+        set_due_users_offline(&node.services.connector, node.services.env.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
         assert_eq!(status_and_is_passive(&node), (Status::Offline, true));
         assert!(node.services.presence.due_offline(u64::MAX / 2, 0).is_empty());
     }
@@ -126,11 +126,11 @@ mod tests {
         let node = node_with_one_user().await;
         connect(&node, 2).await;
         node.detach(USER, connection(1));
-        set_due_users_offline(&node.services.connector, node.services.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
+        set_due_users_offline(&node.services.connector, node.services.env.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
         assert_eq!(status_and_is_passive(&node), (Status::Online, true));
         node.detach(USER, connection(2));
         connect(&node, 3).await;
-        set_due_users_offline(&node.services.connector, node.services.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
+        set_due_users_offline(&node.services.connector, node.services.env.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
         assert_eq!(status_and_is_passive(&node), (Status::Online, true));
     }
 
@@ -139,7 +139,7 @@ mod tests {
         let node = node_with_one_user().await;
         node.detach(USER, connection(1));
         node.rooms(USER).await.unwrap();
-        set_due_users_offline(&node.services.connector, node.services.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
+        set_due_users_offline(&node.services.connector, node.services.env.router.elapsed_ms() + AFTER_MS, AFTER_MS).await;
         assert_eq!(status_and_is_passive(&node), (Status::Online, false));
     }
 }

@@ -58,7 +58,7 @@ struct InitialSync {
 pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), Refusal> {
     let started = Instant::now();
     let ConnectRequest { user, login, connection, .. } = request;
-    ctx.subscribers.track_connection(connection, ctx.router.session_slot(user));
+    ctx.subscribers.track_connection(connection, ctx.env.router.session_slot(user));
     let fetch = ctx.delivery.start_fetch(user, connection, Scope::RoomList);
     ctx.presence.attach(user, Attachment { connection, login });
     let sync = build_initial_sync(ctx, request, &fetch).await.map_err(|refusal| {
@@ -83,7 +83,7 @@ pub async fn attach_at_session_owner(
 ) -> Result<Vec<SessionRoom>, ErrorCode> {
     ctx.sessions.init_ownership();
     // Local connections were attached at `hello`, and must not be attached again if they have closed since.
-    if ctx.peers.remote_connection(attachment.connection).is_some() {
+    if ctx.env.peers.remote_connection(attachment.connection).is_some() {
         ctx.presence.attach(user, attachment);
     }
     user_rooms(ctx, user, attachment, again).await
@@ -92,7 +92,7 @@ pub async fn attach_at_session_owner(
 async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch: &Fetch) -> Result<InitialSync, Refusal> {
     let ConnectRequest { user, device, login, connection, mut resume } = request;
     let refusal = |error: store::Error| Refusal::new(0, code_of(error));
-    if ctx.router.session_owner(user).is_some_and(|owner| ctx.peers.unreachable_seconds(owner) >= OWNER_LOST_SECONDS) {
+    if ctx.env.router.session_owner(user).is_some_and(|owner| ctx.env.peers.unreachable_seconds(owner) >= OWNER_LOST_SECONDS) {
         return Err(Refusal::new(0, ErrorCode::Unavailable));
     }
     let mut session_rooms = attach(ctx, user, Attachment { connection, login }).await.map_err(|code| Refusal::new(0, code))?;
@@ -103,13 +103,13 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
     session_rooms.extend(verified);
     let check_open = || ctx.presence.has(user, connection).then_some(()).ok_or_else(|| Refusal::new(0, ErrorCode::Unavailable));
     check_open()?;
-    if ctx.router.session_owner(user).is_some() {
+    if ctx.env.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
     session_rooms.retain(|entry| !excess.contains(&entry.room));
     fetch.record_initial_sync(&session_rooms);
     let prepared =
-        ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.peers.jobs.lock().is_unserved(slot)).await;
+        ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.env.peers.jobs.lock().is_unserved(slot)).await;
     check_open()?;
     let outcomes = join_rooms(ctx, &prepared, &slots, user, session_rooms, connection).await.map_err(refusal)?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));
@@ -133,12 +133,12 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
         user,
         login,
         device,
-        installation: ctx.config.installation,
+        installation: ctx.env.config.installation,
         now: now_ms(),
-        heartbeat_ms: ctx.config.heartbeat.as_millis() as u32,
+        heartbeat_ms: ctx.env.config.heartbeat.as_millis() as u32,
         limits: client_limits(),
         rooms,
-        nodes: node_addresses(&ctx.config.nodes, connection),
+        nodes: node_addresses(&ctx.env.config.nodes, connection),
     };
     let mut events = vec![EncodedEvent::new(ServerEvent::Ready(ready))];
     events.extend(notices);
@@ -284,7 +284,7 @@ async fn request_attachment(
     attachment: Attachment,
     is_reattach: bool,
 ) -> Option<Result<Vec<SessionRoom>, ErrorCode>> {
-    let Some(owner) = ctx.router.session_owner(user) else {
+    let Some(owner) = ctx.env.router.session_owner(user) else {
         let response = attach_at_session_owner(ctx, user, attachment, is_reattach).await;
         return Some(response).filter(|response| !matches!(response, Err(ErrorCode::Unavailable)));
     };
@@ -292,7 +292,7 @@ async fn request_attachment(
     let mut rooms = ctx.sessions.fetch_rooms(owner, user, &request).await?;
     // The connection may have closed, and its detach may have reached the session owner before this attach.
     if !ctx.presence.has(user, attachment.connection) {
-        ctx.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });
+        ctx.env.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });
     }
     // The session owner may run another release or configuration.
     let lookup = ctx.reader.find_hidden(user, rooms.iter().map(|entry| (entry.room, entry.role)));
@@ -324,12 +324,12 @@ fn schedule_late_detach(ctx: &Arc<Connector>, user: UserId, connection: Connecti
 async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
     // Without the store, confirmations queue up behind one another's timeouts.
     tokio::time::timeout(ATTACH_TIMEOUT, ctx.sessions.confirm_ownership(user)).await.map_err(|_| ErrorCode::Unavailable)??;
-    ctx.sessions.ownership.wait_for_handover(ctx.router.session_slot(user)).await;
+    ctx.sessions.ownership.wait_for_handover(ctx.env.router.session_slot(user)).await;
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
     let _reading = ctx.sessions.start_reading(user);
-    let grant = ctx.router.session_grant(user);
+    let grant = ctx.env.router.session_grant(user);
     let generation = ctx.sessions.snapshots.generation_for(user);
     let snapshot = ctx.sessions.cached_snapshot(user);
     let loaded = load(&ctx.sessions, user, snapshot).await.map_err(code_of)?;
@@ -341,7 +341,7 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     let rooms = core.rooms();
     // The rooms determine who may see the user's presence, so they are set before the status.
     ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|entry| entry.room)));
-    let is_owner = || ctx.router.owns_session(user, grant);
+    let is_owner = || ctx.env.router.owns_session(user, grant);
     ctx.delivery.update_online_counts(ctx.presence.set_initial_status(&ctx.subscribers, user, attachment.connection, chosen, is_owner));
     ctx.sessions.cache_while_connected(user, grant, generation, &core.snapshot());
     // A session that activated concurrently overrides the presence and the snapshot that were just set. If the connection has

@@ -11,12 +11,11 @@ use std::sync::Arc;
 use schema::client::Resume;
 use schema::{ConnectionId, DeviceId, LoginId, UserId};
 
-use crate::config::Config;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::subscribers::Subscribers;
+use crate::env::NodeEnv;
 use crate::history::Reader;
-use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 
 /// A connection whose `hello` has been authenticated.
@@ -31,12 +30,10 @@ pub struct ConnectRequest {
 
 /// Attaches connections to their session and rooms.
 pub struct Connector {
-    pub config: Arc<Config>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
-    pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub sessions: Arc<Sessions>,
 }

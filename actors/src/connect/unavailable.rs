@@ -49,7 +49,7 @@ impl UnavailableSlots {
                 Err(store::Error::Unknown(_)) if may_defer(ctx, room) => {}
                 result => return result.map(Some),
             },
-            () = self.wait_until_unavailable(ctx, room, omission.is_some()), if ctx.peers.is_clustered() => {}
+            () = self.wait_until_unavailable(ctx, room, omission.is_some()), if ctx.env.peers.is_clustered() => {}
         }
         if !may_defer(ctx, room) {
             return Err(store::Error::Unknown("the store has not confirmed that this node owns the room".into()));
@@ -66,7 +66,7 @@ impl UnavailableSlots {
         loop {
             let slot = ctx.reader.slot(room);
             let owner = ctx.reader.owner(room);
-            let is_owner_lost = owner.is_some_and(|owner| ctx.peers.unreachable_seconds(owner) >= STALL_SECONDS);
+            let is_owner_lost = owner.is_some_and(|owner| ctx.env.peers.unreachable_seconds(owner) >= STALL_SECONDS);
             if is_owner_lost || (self.0.lock().contains(&(slot, owner)) && may_defer(ctx, room)) {
                 return;
             }
@@ -79,7 +79,7 @@ impl UnavailableSlots {
                     Ok(_) = Box::pin(ctx.reader.tail_outline(room)) => {}
                     () = wait(STEPS_BEFORE_REFUSAL) => return,
                 }
-            } else if is_refused || ctx.reader.owner(room).is_none_or(|owner| !ctx.peers.linked_nodes().contains(&owner)) {
+            } else if is_refused || ctx.reader.owner(room).is_none_or(|owner| !ctx.env.peers.linked_nodes().contains(&owner)) {
                 return;
             }
         }
@@ -94,7 +94,7 @@ async fn wait(steps: u32) {
 
 /// If a room that this node serves fails, this node lacks its store, and the client is better off elsewhere.
 fn may_defer(ctx: &Connector, room: RoomId) -> bool {
-    ctx.peers.is_clustered() && !ctx.reader.is_room_caught_up(room)
+    ctx.env.peers.is_clustered() && !ctx.reader.is_room_caught_up(room)
 }
 
 /// The room as this node last saw it, or else as the store has it. The view is blank unless that state is the user's to see.
@@ -106,7 +106,7 @@ pub(super) async fn last_known_view(ctx: &Connector, user: UserId, session_room:
         return Ok(view);
     }
     let Some(view) = ctx.reader.stored_view(room).await? else { return Ok(blank_view()) };
-    let is_member = is_visible(&view) || ctx.reader.records.fetch::<MemberRow>(MemberRow::key_of(room, user)).await?.is_some();
+    let is_member = is_visible(&view) || ctx.env.records.fetch::<MemberRow>(MemberRow::key_of(room, user)).await?.is_some();
     Ok(if is_member { view } else { blank_view() })
 }
 

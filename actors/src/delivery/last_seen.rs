@@ -22,7 +22,7 @@ impl Delivery {
             return None;
         }
         // Boxed to keep the future of every session actor small.
-        let read = Box::pin(timeout_at(due + SETTINGS_TIMEOUT, self.reader.records.fetch::<UserSettings>(UserSettings::key_of(user))));
+        let read = Box::pin(timeout_at(due + SETTINGS_TIMEOUT, self.env.records.fetch::<UserSettings>(UserSettings::key_of(user))));
         read.await.ok()?.ok()?.is_none_or(|(settings, _)| !settings.hide_last_seen).then(now_ms)
     }
 }

@@ -21,7 +21,7 @@ const ROOMS_QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Delivery {
     pub(crate) fn start_fetch(&self, user: UserId, connection: ConnectionId, scope: Scope) -> Fetch {
-        self.subscribers.start_fetch((user, self.router.session_slot(user)), connection, scope)
+        self.subscribers.start_fetch((user, self.env.router.session_slot(user)), connection, scope)
     }
 
     /// Handles a session's `Enter` for local connections. The call must be made in the order of the session's messages, but the returned
@@ -36,7 +36,7 @@ impl Delivery {
         connections.iter().for_each(|connection| _ = self.subscribers.outdate_room_list(*connection));
         let mut fetches: Vec<Fetch> = connections.iter().map(|connection| self.start_fetch(user, *connection, Scope::Rooms)).collect();
         // The session has yet to handle the connection's own change, which it will not repeat to that connection.
-        fetches.iter_mut().filter(|fetch| self.peers.session_requests.lock().has_any(fetch.connection)).for_each(Fetch::mark_outdated);
+        fetches.iter_mut().filter(|fetch| self.env.peers.session_requests.lock().has_any(fetch.connection)).for_each(Fetch::mark_outdated);
         let ctx = self.clone();
         async move {
             ctx.add_room_to_connections(user, &entry, connections).await;

@@ -11,12 +11,12 @@ use super::Delivery;
 impl Delivery {
     pub fn send_notice(&self, to: Audience, kind: String, data: String) {
         let remote: Vec<_> = match to {
-            Audience::User(user) => self.router.session_owner(user).into_iter().collect(),
+            Audience::User(user) => self.env.router.session_owner(user).into_iter().collect(),
             Audience::Room(room) => self.reader.owner(room).into_iter().collect(),
-            Audience::Nodes => self.peers.reachable_nodes(),
+            Audience::Nodes => self.env.peers.reachable_nodes(),
         };
         for node in &remote {
-            self.peers.send(*node, &PeerMessage::Notice { to, kind: kind.clone(), data: data.clone() });
+            self.env.peers.send(*node, &PeerMessage::Notice { to, kind: kind.clone(), data: data.clone() });
         }
         if remote.is_empty() || to == Audience::Nodes {
             self.receive_notice(to, kind, data);
@@ -25,12 +25,12 @@ impl Delivery {
 
     /// Like a notice to all nodes, but only the owners of these slots receive it, once each.
     pub fn send_notice_to_owners(&self, slots: &[SlotId], kind: &str, data: &str) {
-        let owners: BTreeSet<_> = slots.iter().map(|slot| self.ring.placement(*slot).owner).collect();
+        let owners: BTreeSet<_> = slots.iter().map(|slot| self.env.ring.placement(*slot).owner).collect();
         for owner in owners {
-            if owner == self.ring.node() {
+            if owner == self.env.ring.node() {
                 self.receive_notice(Audience::Nodes, kind.to_owned(), data.to_owned());
             } else {
-                self.peers.send(owner, &PeerMessage::Notice { to: Audience::Nodes, kind: kind.to_owned(), data: data.to_owned() });
+                self.env.peers.send(owner, &PeerMessage::Notice { to: Audience::Nodes, kind: kind.to_owned(), data: data.to_owned() });
             }
         }
     }

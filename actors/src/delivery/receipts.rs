@@ -66,7 +66,7 @@ impl Delivery {
 
     /// Returns false if the room's owner is unreachable. The relay then repeats the call with each tick.
     pub(super) fn forward_receipt(&self, owner: NodeId, room: RoomId, user: UserId, seq: u64, delivered: u64) -> bool {
-        let is_sent = self.peers.send_soon(owner, &PeerMessage::Receipt { room, user, seq, delivered });
+        let is_sent = self.env.peers.send_soon(owner, &PeerMessage::Receipt { room, user, seq, delivered });
         if is_sent {
             self.relay.retain_receipt(room, user, seq, delivered);
         } else {
@@ -122,7 +122,7 @@ impl Delivery {
 
     /// Makes one attempt to store each unsaved receipt. Returns whether the store accepted all of them.
     pub(crate) async fn save_receipts(self: Arc<Self>) -> bool {
-        self.relay.unsaved_receipts.save(&*self.reader.records, |_| true, |_| true).await
+        self.relay.unsaved_receipts.save(&*self.env.records, |_| true, |_| true).await
     }
 
     pub(crate) fn start_saving_receipts(self: &Arc<Self>) {
@@ -133,7 +133,7 @@ impl Delivery {
     async fn stored_receipts(&self, room: RoomId) -> Result<Vec<ReadMark>, store::Error> {
         let mut marks: Vec<ReadMark> = Vec::new();
         loop {
-            let page = stored_receipts::list(&*self.reader.records, room, marks.last().map(|mark| mark.user), MEMBERS_PAGE).await?;
+            let page = stored_receipts::list(&*self.env.records, room, marks.last().map(|mark| mark.user), MEMBERS_PAGE).await?;
             let is_last = page.len() < MEMBERS_PAGE;
             let mark = |ReceiptEntry { user, seq, delivered }| ReadMark { user, seq, delivered, ordinal: 0, unread_from: None };
             marks.extend(page.into_iter().map(mark));

@@ -43,9 +43,9 @@ impl Delivery {
     async fn route_rpc(&self, request: RoomRpc) -> Option<PeerResponse> {
         loop {
             let response = match self.reader.owner(request.room) {
-                None => self.serve_rpc(request.clone(), self.ring.version()).await,
-                Some(owner) if !self.peers.reachable_nodes().contains(&owner) => PeerResponse::NotOwner,
-                Some(owner) => self.peers.rpc_with_timeout(owner, &PeerRequest::Rpc { request: request.clone() }, TIMEOUT).await?,
+                None => self.serve_rpc(request.clone(), self.env.ring.version()).await,
+                Some(owner) if !self.env.peers.reachable_nodes().contains(&owner) => PeerResponse::NotOwner,
+                Some(owner) => self.env.peers.rpc_with_timeout(owner, &PeerRequest::Rpc { request: request.clone() }, TIMEOUT).await?,
             };
             if !matches!(response, PeerResponse::NotOwner) {
                 return Some(response);

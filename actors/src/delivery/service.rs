@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cluster::{NodeId, Ring};
+use cluster::NodeId;
 use futures_util::FutureExt;
 use schema::peer::SessionRoom;
 use schema::server::Refusal;
@@ -11,20 +11,19 @@ use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, U
 use crate::delivery::presence::{OnlineDeltas, Presence};
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::{DeferredRoom, ReplayBudget, Subscribers};
+use crate::env::NodeEnv;
 use crate::history::{Reader, View};
 use crate::limits::RETRY_MS;
-use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
+use crate::routing::{FORWARD_TIMEOUT_MS, PendingSessionRequests};
 use crate::telemetry::metrics::metrics;
 
 /// Manages the subscriptions and ephemeral events of this node's connections. Durable events go through `Subscribers::broadcast` instead.
 pub struct Delivery {
-    pub ring: Arc<Ring>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
     pub relay: Arc<Relay>,
-    pub router: Arc<Router>,
     pub topics: super::topics::Topics,
     pub rpc_handlers: super::rpc::RpcHandlers,
 }
@@ -33,7 +32,7 @@ impl Delivery {
     /// Closes the local connections of a revoked login.
     pub fn close_login(&self, user: UserId, login: LoginId) {
         for attachment in self.presence.attachments(user).into_iter().filter(|attachment| attachment.login == login) {
-            if self.peers.remote_connection(attachment.connection).is_none() {
+            if self.env.peers.remote_connection(attachment.connection).is_none() {
                 self.subscribers.close(attachment.connection, CloseCode::Revoked);
             }
         }
@@ -104,7 +103,7 @@ impl Delivery {
     /// response; they get one even if the message is lost. `send` returns false if it could not send the message.
     pub(crate) fn forward_to_session_owner(&self, owner: NodeId, request: Option<(ConnectionId, u32)>, send: impl FnOnce() -> bool) {
         if let Some((connection, id)) = request {
-            self.peers.session_requests.lock().add(connection, id, owner, self.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
+            self.env.peers.session_requests.lock().add(connection, id, owner, self.env.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
         }
         if !send()
             && let Some((connection, id)) = request
@@ -114,7 +113,7 @@ impl Delivery {
     }
     /// Responds `unavailable` to the selected forwarded requests, whose outcome is unknown.
     pub(crate) fn fail_forwarded(&self, select: impl FnOnce(&mut PendingSessionRequests, u64) -> Vec<(ConnectionId, u32)>) {
-        let lost = select(&mut self.peers.session_requests.lock(), self.router.elapsed_ms());
+        let lost = select(&mut self.env.peers.session_requests.lock(), self.env.router.elapsed_ms());
         metrics().forwards_lost.increment(lost.len() as u64);
         lost.into_iter().for_each(|(connection, id)| self.subscribers.send(connection, unavailable(id)));
     }

@@ -53,7 +53,7 @@ impl Delivery {
             None => false,
         };
         match ephemeral {
-            Ephemeral::Typing { on } if is_allowed => self.relay.typing(room, user, on, self.router.elapsed_ms()),
+            Ephemeral::Typing { on } if is_allowed => self.relay.typing(room, user, on, self.env.router.elapsed_ms()),
             Ephemeral::Typing { .. } => {}
             Ephemeral::Signal { signal, from } => {
                 if !is_allowed && view.is_some_and(|view| self.reader.is_known_outsider(user, room, &view)) {

@@ -39,7 +39,11 @@ impl Delivery {
     /// Ends the user's subscriptions to the room `scope` or to that workspace's channels, on all nodes. It is best effort.
     pub fn end_viewing(&self, user: UserId, scope: RoomId) {
         self.subscribers.end_viewing(user, scope);
-        self.peers.reachable_nodes().into_iter().for_each(|node| _ = self.peers.send(node, &PeerMessage::EndViewing { user, scope }));
+        self.env
+            .peers
+            .reachable_nodes()
+            .into_iter()
+            .for_each(|node| _ = self.env.peers.send(node, &PeerMessage::EndViewing { user, scope }));
     }
 
     /// Sends the current counts of a room to a member's connection that has begun to show it.
@@ -52,7 +56,7 @@ impl Delivery {
         if view.members > RECEIPT_MEMBERS_MAX {
             match self.reader.owner(room) {
                 None => self.subscribers.send_read_counts(room, user, connection),
-                Some(owner) => _ = self.peers.send(owner, &PeerMessage::ReadCounts { room, user, connection }),
+                Some(owner) => _ = self.env.peers.send(owner, &PeerMessage::ReadCounts { room, user, connection }),
             }
         }
         if let count @ 1.. = self.subscribers.viewer_count(room) {

@@ -44,14 +44,12 @@ use cluster::{Kind, NodeId, Ring};
 use futures_util::future::try_join;
 use schema::future::boxed;
 use schema::hash::FastMap;
-use schema::level::FeatureLevel;
 use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
 use store::ephemeral::Cache;
 use store::{Journal, Range, Records, RecordsExt};
 use tokio::sync::Semaphore;
 
-use crate::clock::CheckedClock;
 use crate::config::PAGES_BYTES_MAX;
 use crate::journal::{Commits, Memberships, Tail, TailBudget};
 use crate::restrictions::SharedSource;
@@ -103,7 +101,6 @@ pub struct Reader {
     keeps_edit_history: Arc<AtomicBool>,
     reads_reactions: bool,
     pub(crate) restrictions: SharedSource,
-    pub(crate) clock: Arc<CheckedClock>,
 }
 
 impl Reader {
@@ -134,7 +131,6 @@ impl Reader {
             prefetched: None,
             keeps_edit_history: Arc::new(AtomicBool::new(true)),
             reads_reactions: true,
-            clock: Arc::default(),
         }
     }
     /// Sets the peers from which the tails of remote slots are fetched.
@@ -160,9 +156,6 @@ impl Reader {
     }
     pub fn slots(&self) -> u16 {
         self.ring.slots()
-    }
-    pub(crate) fn feature_level(&self) -> FeatureLevel {
-        self.ring.feature_level()
     }
     pub fn slot(&self, room: RoomId) -> SlotId {
         self.ring.slot(Kind::Room, room.as_bytes())

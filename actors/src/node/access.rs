@@ -74,17 +74,17 @@ impl Node {
 
     /// The level whose formats this node may write.
     pub fn feature_level(&self) -> FeatureLevel {
-        self.services.ring.feature_level()
+        self.services.env.ring.feature_level()
     }
 
     /// Completes when a slot table is installed after this call.
     pub fn table_changed(&self) -> tokio::sync::futures::Notified<'_> {
-        self.services.ring.changed()
+        self.services.env.ring.changed()
     }
 
     /// By slot. A grant changes whenever the slot's owner does.
     pub fn slot_grants(&self) -> Vec<u64> {
-        self.services.ring.table().slots.iter().map(|slot| slot.grant).collect()
+        self.services.env.ring.table().slots.iter().map(|slot| slot.grant).collect()
     }
 
     /// Reads without a permission check.

@@ -21,7 +21,7 @@ impl Node {
     /// Waits for the failover of a room whose owner is unreachable. Fails with `unavailable`, and then at once, if none comes.
     pub async fn wait_for_owner(&self, room: RoomId) -> Result<(), ErrorCode> {
         let slot = self.services.reader.slot(room);
-        self.services.router.wait_for_owner(slot).await.then_some(()).ok_or(ErrorCode::Unavailable)
+        self.services.env.router.wait_for_owner(slot).await.then_some(()).ok_or(ErrorCode::Unavailable)
     }
 
     /// Keeps the online counts of newly shown rooms coming, for a `show` that is not passed to `handle_client_event`.
@@ -89,7 +89,7 @@ impl Node {
             ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(user, connection, room)),
             event => event,
         };
-        let peers = &self.services.peers;
+        let peers = &self.services.env.peers;
         if let ClientEvent::Read(client::Read { id, room, seq, .. }) | ClientEvent::Unread(client::Unread { id, room, from: Some(seq) }) =
             event
             && view.as_ref().is_some_and(|view| seq > view.head)
@@ -110,7 +110,7 @@ impl Node {
         {
             peers.record_marker(user, e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq });
         }
-        let Some(owner) = self.services.router.session_owner(user) else {
+        let Some(owner) = self.services.env.router.session_owner(user) else {
             return self.services.sessions.handle_client_event(user, connection, event, is_beyond_head, precondition);
         };
         // A connection has few requests in flight, so a series of markers must not wait for a batch at every step.
@@ -190,7 +190,7 @@ impl Node {
     fn typing(&self, user: UserId, room: RoomId, on: bool) {
         match self.services.reader.owner(room) {
             None => self.services.delivery.typing(room, user, on),
-            Some(owner) => _ = self.services.peers.send_soon(owner, &PeerMessage::Typing { room, user, on }),
+            Some(owner) => _ = self.services.env.peers.send_soon(owner, &PeerMessage::Typing { room, user, on }),
         }
     }
 
@@ -209,7 +209,7 @@ impl Node {
             self.services.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);
             return Ok(());
         };
-        let is_sent = self.services.peers.send(owner, &PeerMessage::Signal { room, user, kind, data, connection });
+        let is_sent = self.services.env.peers.send(owner, &PeerMessage::Signal { room, user, kind, data, connection });
         is_sent.then_some(()).ok_or(ErrorCode::Unavailable.into())
     }
 

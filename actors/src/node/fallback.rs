@@ -17,7 +17,7 @@ impl Node {
 
     /// Returns `None` if `node` does not answer. The request may then have been applied.
     pub async fn forward_fallback_request(&self, node: u64, stream: String, request: FallbackRequest) -> Option<FallbackResponse> {
-        let peers = &self.services.peers;
+        let peers = &self.services.env.peers;
         let is_waiting = matches!(request, FallbackRequest::Wait { .. });
         let request = ExtraRequest::Fallback { stream, request };
         let response =

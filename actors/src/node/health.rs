@@ -9,11 +9,11 @@ use crate::limits::overload::TARGET_DELAY_MS;
 
 impl Node {
     pub fn clock(&self) -> &CheckedClock {
-        &self.reader().clock
+        &self.services.env.clock
     }
 
     pub fn check_delay(&self) -> Result<(), String> {
-        let delay_ms = self.services.peers.recovery.delay_ms();
+        let delay_ms = self.services.env.peers.recovery.delay_ms();
         if delay_ms < u64::from(TARGET_DELAY_MS) {
             Ok(())
         } else {

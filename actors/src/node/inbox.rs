@@ -151,7 +151,7 @@ impl Node {
         let mut page = Vec::new();
         let mut examined = 0;
         let end = candidates.len().min(EXAMINED_MAX);
-        let budgets = Budgets::new(self.services.config.unread_scan_events);
+        let budgets = Budgets::new(self.services.env.config.unread_scan_events);
         'page: while page.len() < query.limit && examined < end {
             let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
             let rooms: Vec<RoomId> = batch.iter().map(|candidate| candidate.entry.room).collect();
@@ -232,7 +232,7 @@ impl Node {
         }
         to_count.sort_unstable_by_key(|state| Reverse(state.at));
         to_count.truncate(COUNTED_MAX);
-        let budgets = Budgets::new(self.services.config.unread_scan_events);
+        let budgets = Budgets::new(self.services.env.config.unread_scan_events);
         for (start, batch) in (0..).step_by(BATCH_MAX).zip(to_count.chunks_mut(BATCH_MAX)) {
             if self.services.shed.check(Class::History).is_err() {
                 return;

@@ -48,7 +48,7 @@ impl Node {
         metrics.page_cache_bytes.set(load.page_cache_bytes as f64);
         metrics.appends_waiting.set(load.appends_waiting as f64);
         metrics.pressure.set(self.services.subscribers.local_pressure());
-        let config = &self.services.config;
+        let config = &self.services.env.config;
         metrics.set_queue_usage([
             (load.waiting_slot_bytes, config.slot_bytes_max),
             (load.waiting_bytes, config.node_bytes_max),
@@ -63,7 +63,7 @@ impl Node {
     }
 
     pub fn recovery(&self) -> Arc<Recovery> {
-        self.services.peers.recovery.clone()
+        self.services.env.peers.recovery.clone()
     }
 
     /// Sets how overload control finds a room's tenant. It must not block. Only the first call has an effect.

@@ -30,6 +30,7 @@ use tokio::sync::oneshot;
 
 use crate::config::Config;
 use crate::delivery::worker_queue::{Drain, WorkerCommand, WorkerQueue};
+use crate::env::NodeEnv;
 use crate::error::Error;
 use crate::history::project::Projector;
 use crate::journal::SlotMessage;
@@ -94,20 +95,21 @@ impl Node {
         records: Arc<dyn Records>,
         worker_queues: Vec<WorkerQueue>,
     ) -> Result<Self, Error> {
-        let services = Arc::new(Services::new(ring, peers, config, journal.clone(), records, worker_queues));
+        let env = Arc::new(NodeEnv::new(config, ring, peers, records));
+        let services = Arc::new(Services::new(env, journal.clone(), worker_queues));
         let spawned = Actor::spawn(None, Supervisor, services.clone()).await;
         spawned.map_err(|error| Error::Slot { slot: 0, reason: error.to_string() })?;
-        let router = services.router.clone();
+        let router = services.env.router.clone();
         let projected = Box::new(move |slot: SlotId, block| drop(router.slot(slot).cast(SlotMessage::Projected(block))));
         let reader = services.reader.clone();
         let projector_wakeup = services.slot_context.projector_wakeup.clone();
-        let projector = Arc::new(Projector { reader, journal, projector_wakeup, config: Config::clone(&services.config), projected });
+        let projector = Arc::new(Projector { reader, journal, projector_wakeup, config: Config::clone(&services.env.config), projected });
         tokio::spawn(projector.clone().run());
         let reader = services.reader.clone();
         tokio::spawn(async move { reader.commits().run().await });
         tokio::spawn(services.relay.clone().run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::delivery::presence::outbox::run(Arc::downgrade(&services.delivery)));
-        tokio::spawn(crate::connect::disconnect::run(Arc::downgrade(&services.connector), services.config.offline_after));
+        tokio::spawn(crate::connect::disconnect::run(Arc::downgrade(&services.connector), services.env.config.offline_after));
         services.delivery.start_saving_receipts();
         services.sessions.start_saving_markers();
         let node = Self { services, projector };
@@ -118,11 +120,11 @@ impl Node {
 
     /// Waits until each slot that this node owns now is served or has moved away. Errors: a slot cannot be served.
     pub async fn wait_until_serving(&self) -> Result<(), Error> {
-        let ring = &self.services.ring;
-        let table = self.services.ring.table();
+        let ring = &self.services.env.ring;
+        let table = self.services.env.ring.table();
         for slot in (0..ring.slots()).map(SlotId).filter(|slot| table.slots[usize::from(slot.0)].owner == ring.node()) {
             let (sender, receiver) = oneshot::channel();
-            let _ = self.services.router.slot(slot).cast(SlotMessage::WaitUntilServing(sender));
+            let _ = self.services.env.router.slot(slot).cast(SlotMessage::WaitUntilServing(sender));
             // A dropped sender means that the slot moved away before it was served.
             let serving = receiver.await.unwrap_or(Ok(()));
             serving.map_err(|reason| Error::Slot { slot: slot.0, reason })?;
@@ -168,8 +170,8 @@ impl Node {
     /// Closes the sockets of a revoked login, on all nodes.
     pub fn close_login(&self, user: UserId, login: LoginId) {
         self.services.delivery.close_login(user, login);
-        for node in self.services.peers.reachable_nodes() {
-            self.services.peers.send(node, &PeerMessage::Revoked { user, login });
+        for node in self.services.env.peers.reachable_nodes() {
+            self.services.env.peers.send(node, &PeerMessage::Revoked { user, login });
         }
     }
 
@@ -209,7 +211,7 @@ impl Node {
     async fn save_sessions(&self, slot: Option<SlotId>) -> bool {
         let mut receivers = Vec::new();
         self.services.sessions.directory.for_each_active(|user, actor| {
-            if slot.is_none_or(|slot| self.services.router.session_slot(user) == slot) {
+            if slot.is_none_or(|slot| self.services.env.router.session_slot(user) == slot) {
                 let (sender, receiver) = oneshot::channel();
                 let _ = actor.cast(SessionMessage::Save { answer: sender });
                 receivers.push(receiver);
@@ -227,7 +229,7 @@ impl Node {
     /// Projects every applied event and saves all sessions and receipts, giving up on those after `SAVE_TIMEOUT`. Errors: projection failed.
     pub async fn flush(&self) -> Result<(), Error> {
         boxed(async move {
-            self.services.peers.send_all_batches();
+            self.services.env.peers.send_all_batches();
             self.services.delivery.reclaim_read_receipts();
             let saved = async {
                 while !(self.save_sessions(None).await & self.services.delivery.clone().save_receipts().await) {

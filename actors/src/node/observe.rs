@@ -28,7 +28,7 @@ pub struct NodeMetrics {
 impl Node {
     /// This node's ID in the cluster.
     pub fn id(&self) -> u64 {
-        self.services.ring.node().0
+        self.services.env.ring.node().0
     }
     /// Returns `None` if no reachable node traced the message.
     pub async fn trace(&self, message: TraceQuery) -> Option<MergedTrace> {
@@ -41,7 +41,7 @@ impl Node {
     }
 
     async fn traces_by_node(&self, message: TraceQuery) -> Vec<(u64, Trace)> {
-        let local = self.services.subscribers.tracer.find(message).map(|trace| (self.services.ring.node().0, trace));
+        let local = self.services.subscribers.tracer.find(message).map(|trace| (self.services.env.ring.node().0, trace));
         let remote = self.call_all(&PeerRequest::Trace { message }).await.into_iter().filter_map(|(node, response)| match response {
             PeerResponse::Trace { trace } => trace.map(|trace| (node, trace)),
             _ => None,
@@ -92,7 +92,7 @@ impl Node {
     /// The metrics of all nodes that respond, this node first.
     pub async fn node_metrics(&self, names: &[&str]) -> Vec<NodeMetrics> {
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-        let local = (self.services.ring.node().0, self.services.inbound.metrics_response(&names));
+        let local = (self.services.env.ring.node().0, self.services.inbound.metrics_response(&names));
         let remote = self.call_all(&PeerRequest::Metrics { names }).await;
         let all = std::iter::once(local).chain(remote).filter_map(|(node, response)| match response {
             PeerResponse::Metrics { metrics, rooms } => Some(NodeMetrics { node, metrics, rooms }),
@@ -121,7 +121,7 @@ impl Node {
     }
 
     async fn call_all(&self, request: &PeerRequest) -> Vec<(u64, PeerResponse)> {
-        let peers = &self.services.peers;
+        let peers = &self.services.env.peers;
         let calls = peers.reachable_nodes().into_iter().map(async |node| Some((node.0, peers.rpc(node, request).await?)));
         join_all(calls).await.into_iter().flatten().collect()
     }

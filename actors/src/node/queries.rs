@@ -187,7 +187,7 @@ impl Node {
     ) -> Result<Vec<rest::ReceiptEntry>, ErrorCode> {
         self.services.shed.check(Class::History).map_err(|refused| refused.code)?;
         self.check_member(room, user).await?;
-        let stored = stored_receipts::list(&*self.services.reader.records, room, after, limit).await.map_err(code_of)?;
+        let stored = stored_receipts::list(&*self.services.env.records, room, after, limit).await.map_err(code_of)?;
         let last = stored.last().map(|entry| entry.user).filter(|_| stored.len() == limit);
         let mut receipts: BTreeMap<UserId, _> = stored.into_iter().map(|entry| (entry.user, (entry.seq, entry.delivered))).collect();
         // Receipts are saved a few seconds late, so recent ones are merged in.
@@ -209,7 +209,7 @@ impl Node {
     /// If the owner is unreachable, returns nothing; the receipts reach the store a few seconds later.
     async fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         let Some(owner) = self.services.reader.owner(room) else { return self.services.relay.recent_receipts(room) };
-        match self.services.peers.rpc(owner, &PeerRequest::Receipts { room }).await {
+        match self.services.env.peers.rpc(owner, &PeerRequest::Receipts { room }).await {
             Some(PeerResponse::Receipts { receipts }) => receipts,
             _ => Vec::new(),
         }
@@ -282,13 +282,13 @@ impl Node {
         let mut statuses = self.services.presence.statuses_for(user, rooms.iter().copied(), users);
         let mut users_by_owner: BTreeMap<NodeId, Vec<UserId>> = BTreeMap::new();
         for user in users {
-            if let Some(owner) = self.services.router.session_owner(*user) {
+            if let Some(owner) = self.services.env.router.session_owner(*user) {
                 users_by_owner.entry(owner).or_default().push(*user);
             }
         }
         let calls = users_by_owner.into_iter().map(async |(owner, users)| {
             let request = PeerRequest::Presence { user, rooms: presence_rooms(rooms.clone()), users };
-            self.services.peers.rpc(owner, &request).await
+            self.services.env.peers.rpc(owner, &request).await
         });
         for response in join_all(calls).await {
             // Users whose session owner is unreachable are reported as offline.

@@ -34,13 +34,13 @@ impl Node {
 
     /// Runs one step of a revalidation when the recovery window admits it. Steps must not be nested.
     pub async fn revalidate<T>(&self, step: impl Future<Output = T>) -> T {
-        let _permit = self.services.peers.recovery.admit(Work::Revalidation, 1).await;
+        let _permit = self.services.env.peers.recovery.admit(Work::Revalidation, 1).await;
         step.await
     }
 
     /// The logins that have a socket on this node, each once.
     pub fn local_logins(&self) -> Vec<(UserId, LoginId)> {
-        let is_local = |connection| self.services.peers.remote_connection(connection).is_none();
+        let is_local = |connection| self.services.env.peers.remote_connection(connection).is_none();
         let attachments = self.services.delivery.presence.attachments_matching(is_local);
         let mut logins: Vec<_> = attachments.into_iter().map(|(user, attachment)| (user, attachment.login)).collect();
         logins.sort_unstable();

@@ -3,25 +3,23 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU16;
 
-use cluster::Ring;
 use parking_lot::Mutex;
-use store::{Journal, Records};
+use store::Journal;
 use tokio::sync::Notify;
 
-use crate::config::Config;
 use crate::connect::Connector;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::Subscribers;
 use crate::delivery::worker_queue::WorkerQueue;
+use crate::env::NodeEnv;
 use crate::history::Reader;
 use crate::limits::admission::{Admission, AdmissionLimits};
 use crate::limits::shed::Shed;
 use crate::remote::Inbound;
 use crate::room::Rooms;
 use crate::routing::directory::Directory;
-use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 use crate::slot::SlotContext;
 use crate::telemetry::hot::HotRooms;
@@ -29,14 +27,11 @@ use crate::telemetry::trace::Tracer;
 
 /// What the node facade and the supervisor call into.
 pub struct Services {
-    pub config: Arc<Config>,
-    pub ring: Arc<Ring>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
     pub relay: Arc<Relay>,
-    pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub sessions: Arc<Sessions>,
     pub rooms: Arc<Rooms>,
@@ -47,17 +42,10 @@ pub struct Services {
 }
 
 impl Services {
-    pub fn new(
-        ring: Arc<Ring>,
-        peers: Arc<Peers>,
-        config: Config,
-        journal: Arc<dyn Journal>,
-        records: Arc<dyn Records>,
-        worker_queues: Vec<WorkerQueue>,
-    ) -> Self {
-        let config = Arc::new(config);
+    pub fn new(env: Arc<NodeEnv>, journal: Arc<dyn Journal>, worker_queues: Vec<WorkerQueue>) -> Self {
+        let NodeEnv { config, ring, peers, records, .. } = &*env;
         let slots = ring.slots();
-        let reader = Reader::new(records, ring.clone())
+        let reader = Reader::new(records.clone(), ring.clone())
             .with_peers(peers.clone())
             .with_known_rooms()
             .with_page_cache(config.pages_bytes_max, config.cache.clone());
@@ -75,26 +63,20 @@ impl Services {
         let presence = Arc::<Presence>::default();
         let relay = Arc::<Relay>::default();
         let hot = Arc::<Mutex<HotRooms>>::default();
-        let router = Arc::new(Router { ring: ring.clone(), peers: peers.clone(), slots: Default::default() });
         let delivery = Arc::new(Delivery {
-            ring: ring.clone(),
-            peers: peers.clone(),
+            env: env.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             presence: presence.clone(),
             relay: relay.clone(),
-            router: router.clone(),
             topics: Default::default(),
             rpc_handlers: Default::default(),
         });
         let sessions = Arc::new(Sessions {
-            config: config.clone(),
-            ring: ring.clone(),
-            peers: peers.clone(),
+            env: env.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             presence: presence.clone(),
-            router: router.clone(),
             delivery: delivery.clone(),
             directory: Directory::new(),
             snapshots: Default::default(),
@@ -102,12 +84,9 @@ impl Services {
             ownership: Default::default(),
         });
         let rooms = Arc::new(Rooms {
-            config: config.clone(),
-            ring: ring.clone(),
-            peers: peers.clone(),
+            env: env.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
-            router: router.clone(),
             sessions: sessions.clone(),
             directory: Directory::new(),
             forwards: Default::default(),
@@ -117,38 +96,31 @@ impl Services {
             admission: Admission::new(limits, slots),
         });
         let slot_context = Arc::new(SlotContext {
-            config: config.clone(),
-            ring: ring.clone(),
-            peers: peers.clone(),
+            env: env.clone(),
             journal,
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             hot: hot.clone(),
-            router: router.clone(),
             sessions: sessions.clone(),
             rooms: rooms.clone(),
             activations: (0..slots).map(|_| AtomicU16::new(0)).collect(),
             projector_wakeup,
         });
         let connector = Arc::new(Connector {
-            config: config.clone(),
-            peers: peers.clone(),
+            env: env.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             presence: presence.clone(),
-            router: router.clone(),
             delivery: delivery.clone(),
             sessions: sessions.clone(),
         });
         let inbound = Arc::new(Inbound {
-            ring: ring.clone(),
-            peers: peers.clone(),
+            env: env.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             presence: presence.clone(),
             relay: relay.clone(),
             hot: hot.clone(),
-            router: router.clone(),
             delivery: delivery.clone(),
             sessions: sessions.clone(),
             rooms: rooms.clone(),
@@ -164,14 +136,11 @@ impl Services {
             on_fallback: Default::default(),
         });
         Self {
-            config,
-            ring,
-            peers,
+            env,
             reader,
             subscribers,
             presence,
             relay,
-            router,
             delivery,
             sessions,
             rooms,

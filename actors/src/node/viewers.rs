@@ -24,7 +24,7 @@ impl Node {
     pub async fn subscribe_viewer(&self, request: ViewerRequest) -> Result<(), Refusal> {
         let shed = self.services.shed.check(Class::History);
         shed.map_err(|refused| Refusal { retry_after_ms: Some(RETRY_NODE_MS), ..refused.refusal(request.id) })?;
-        self.services.delivery.subscribe_viewer(&self.services.config, request).await
+        self.services.delivery.subscribe_viewer(&self.services.env.config, request).await
     }
 
     /// Reports a change in the number of the room's viewers on an I/O worker.

@@ -30,9 +30,9 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
         // Most frames are batches, and the other decoder would build an error message for each.
         LinkEvent::Message(frame) if is_batch(&frame.body) => {
-            ctx.peers.recovery.record_work_from(frame.from.node, Duration::ZERO);
+            ctx.env.peers.recovery.record_work_from(frame.from.node, Duration::ZERO);
             dispatch_extra(ctx, &frame).unwrap_or_else(|error| report_undecodable(frame.from.node, &error));
-            ctx.peers.count_received(frame.from.node, frame.body.len());
+            ctx.env.peers.count_received(frame.from.node, frame.body.len());
         }
         LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
             Ok(PeerMessage::Begin { .. }) => match Position::from_begin(&frame.body) {
@@ -44,14 +44,14 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
                 let bytes = frame.body.len();
                 // Two late nodes must not keep each other reporting through their notices and acknowledgements.
                 if message.as_ref().is_ok_and(|message| !matches!(message, PeerMessage::Notice { .. })) {
-                    ctx.peers.recovery.record_work_from(from, Duration::ZERO);
+                    ctx.env.peers.recovery.record_work_from(from, Duration::ZERO);
                 }
                 dispatch_message(ctx, frame, message);
-                ctx.peers.count_received(from, bytes);
+                ctx.env.peers.count_received(from, bytes);
             }
         },
         LinkEvent::Request(frame) => {
-            ctx.peers.recovery.record_work_from(frame.from.node, frame.deadline.saturating_duration_since(Instant::now()));
+            ctx.env.peers.recovery.record_work_from(frame.from.node, frame.deadline.saturating_duration_since(Instant::now()));
             let ctx = ctx.clone();
             tokio::spawn(async move {
                 // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.
@@ -70,7 +70,7 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
                         }
                     },
                 };
-                frame.respond(Ok(response), ctx.ring.version());
+                frame.respond(Ok(response), ctx.env.ring.version());
             });
         }
         LinkEvent::OutboundUp(node) => resync::on_link_up(ctx, node),
@@ -83,13 +83,15 @@ fn dispatch_message(ctx: &Arc<Inbound>, frame: ReceivedMessage, message: Result<
         Ok(message @ PeerMessage::Requests { room, .. }) => ctx.early.handle_or_hold(ctx, ctx.reader.slot(room), frame, message),
         Ok(message @ PeerMessage::Changed { user, change, .. }) => {
             if !matches!(change, UserChange::Mentioned { .. }) {
-                ctx.peers.tail_users.lock().on_notification(frame.from.node, frame.table, user);
+                ctx.env.peers.tail_users.lock().on_notification(frame.from.node, frame.table, user);
             }
-            ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
+            ctx.early.handle_or_hold(ctx, ctx.env.router.session_slot(user), frame, message);
         }
-        Ok(message @ PeerMessage::ReadMarker { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
+        Ok(message @ PeerMessage::ReadMarker { user, .. }) => {
+            ctx.early.handle_or_hold(ctx, ctx.env.router.session_slot(user), frame, message)
+        }
         Ok(PeerMessage::ClientEvent { user, connection, event: event @ ClientEvent::Draft(_), is_beyond_head }) => {
-            let connection = ctx.peers.local_connection_id(frame.from.node, connection);
+            let connection = ctx.env.peers.local_connection_id(frame.from.node, connection);
             ctx.sessions.handle_client_event(user, connection, event, is_beyond_head, Precondition::from_peer(&frame.body));
         }
         Ok(message) => match RequestError::from_peer(&message, &frame.body) {

@@ -66,5 +66,5 @@ impl EarlyMessages {
 }
 
 fn is_early(ctx: &Inbound, slot: SlotId, received: &ReceivedMessage) -> bool {
-    received.table > ctx.ring.version() && !ctx.ring.is_local(slot)
+    received.table > ctx.env.ring.version() && !ctx.env.ring.is_local(slot)
 }

@@ -21,7 +21,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Ext
             rooms.into_iter().zip(members).for_each(|(room, members)| ctx.subscribers.handle_mute(room, from, members));
         }
         ExtraMessage::UnmuteCounts { room } => ctx.subscribers.handle_unmute(room, from),
-        ExtraMessage::Received { process, through } => ctx.peers.ledger(from, |ledger, _| ledger.on_acknowledged(process, through)),
+        ExtraMessage::Received { process, through } => ctx.env.peers.ledger(from, |ledger, _| ledger.on_acknowledged(process, through)),
         ExtraMessage::Renew { topics } => resync::renew(ctx, from, topics),
     }
 }

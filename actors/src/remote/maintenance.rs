@@ -19,7 +19,7 @@ pub(super) const LATE_NOTICE: &str = "node.late";
 
 /// The tasks run until the node is dropped.
 pub(super) fn spawn(ctx: &Arc<Inbound>) {
-    tokio::spawn(crate::routing::send_batches(Arc::downgrade(&ctx.peers)));
+    tokio::spawn(crate::routing::send_batches(Arc::downgrade(&ctx.env.peers)));
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(measure_delay(ctx.clone()));
     tokio::spawn(repairs::run(ctx.clone()));
@@ -49,17 +49,17 @@ pub(super) fn spawn(ctx: &Arc<Inbound>) {
 }
 
 async fn measure_delay(ctx: Weak<Inbound>) {
-    while let Some(recovery) = ctx.upgrade().map(|ctx| ctx.peers.recovery.clone()) {
+    while let Some(recovery) = ctx.upgrade().map(|ctx| ctx.env.peers.recovery.clone()) {
         let is_report_due = recovery.sample(crate::tick::next(Duration::from_secs(1))).await;
         if is_report_due && let Some(ctx) = ctx.upgrade() {
             let notice = PeerMessage::Notice { to: Audience::Nodes, kind: LATE_NOTICE.to_owned(), data: String::new() };
-            recovery.waiting_peers().into_iter().for_each(|node| _ = ctx.peers.send(node, &notice));
+            recovery.waiting_peers().into_iter().for_each(|node| _ = ctx.env.peers.send(node, &notice));
         }
     }
 }
 
 fn tick(ctx: &Arc<Inbound>) {
-    let peers = &ctx.peers;
+    let peers = &ctx.env.peers;
     let subscribers = &ctx.subscribers;
     subscribers.evict_idle(Instant::now());
     ctx.sessions.snapshots.expire(Instant::now());
@@ -76,9 +76,9 @@ fn tick(ctx: &Arc<Inbound>) {
         subscribers.mute_ignored_rooms();
         let reachable = peers.reachable_nodes();
         peers.recovery.set_peer_count(reachable.len());
-        let table = ctx.ring.table();
+        let table = ctx.env.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);
-        let unreachable: HashSet<NodeId> = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();
+        let unreachable: HashSet<NodeId> = owners.filter(|owner| *owner != ctx.env.ring.node() && !reachable.contains(owner)).collect();
         if unreachable.is_empty() {
             peers.forwarded_markers.each().for_each(|mut markers| markers.expire());
         }

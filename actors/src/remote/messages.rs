@@ -27,7 +27,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
     let subscribers = &ctx.subscribers;
     if matches!(message, PeerMessage::Subscribe { .. }) {
         // The subscriber waits in silence, and extends its deadline only while it hears that this node is late.
-        ctx.peers.recovery.record_work_from(from, SERVING_TIMEOUT);
+        ctx.env.peers.recovery.record_work_from(from, SERVING_TIMEOUT);
     }
     match message {
         // `dispatch.rs` handles `Begin`.
@@ -59,17 +59,17 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::RoomHandover { room, state } => ctx.reader.store_handover(room, state),
         PeerMessage::Typing { room, user, on } => ctx.delivery.typing(room, user, on),
         PeerMessage::Signal { room, user, kind, data, connection } => {
-            let connection = ctx.peers.local_connection_id(from, connection);
+            let connection = ctx.env.peers.local_connection_id(from, connection);
             ctx.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);
         }
         PeerMessage::Receipt { room, user, seq, delivered } => ctx.delivery.accept_receipt(room, user, seq, delivered),
         PeerMessage::Online { room, count } => ctx.relay.set_remote_count(room, (from, table), count),
         PeerMessage::Changed { user, room, seq, change } => handle_change(ctx, (from, table), (user, room, seq), change),
         PeerMessage::ClientEvent { user, connection, event, is_beyond_head } => {
-            ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, is_beyond_head, None);
+            ctx.sessions.handle_client_event(user, ctx.env.peers.local_connection_id(from, connection), event, is_beyond_head, None);
         }
         // Dropped, because nodes with different tables would bounce it between them.
-        PeerMessage::ReadMarker { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}
+        PeerMessage::ReadMarker { user, .. } if ctx.env.router.session_owner(user).is_some() && table > ctx.env.ring.version() => {}
         PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered } => {
             let marker = ReadMarker { seq, ordinal, delivered: delivered.max(seq) };
             if is_resend {
@@ -80,8 +80,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             }
         }
         PeerMessage::Detached { user, connection } => {
-            let connection = ctx.peers.local_connection_id(from, connection);
-            crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, connection, ctx.router.elapsed_ms());
+            let connection = ctx.env.peers.local_connection_id(from, connection);
+            crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, connection, ctx.env.router.elapsed_ms());
         }
         PeerMessage::Watch { users } => {
             ctx.sessions.init_ownership();
@@ -91,33 +91,33 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Presence { user, status, last_seen, rooms } => {
             let presence = UserStatus { user, status, last_seen };
             ctx.delivery.update_online_counts(
-                ctx.presence.apply_remote_status(subscribers, presence, rooms, || ctx.router.session_owner(user) == Some(from)),
+                ctx.presence.apply_remote_status(subscribers, presence, rooms, || ctx.env.router.session_owner(user) == Some(from)),
             );
         }
         // A former session owner's state may be older than what the reattachment to its successor has sent, or will send.
         PeerMessage::Send { connection, event: ServerEvent::Read(_) | ServerEvent::Draft(_) }
-            if subscribers.session_slot(connection).is_some_and(|slot| ctx.ring.placement(slot).owner != from) => {}
+            if subscribers.session_slot(connection).is_some_and(|slot| ctx.env.ring.placement(slot).owner != from) => {}
         PeerMessage::SubscribeConnections { user, .. } | PeerMessage::UnsubscribeConnections { user, .. }
-            if ctx.router.session_owner(user) != Some(from) => {}
+            if ctx.env.router.session_owner(user) != Some(from) => {}
         // A client never lowers its marker, so one that it has seen must survive a crash of the session's owner.
         PeerMessage::Send { connection, event: ServerEvent::Read(read) } => {
             for mark in read.marks.iter().filter(|mark| mark.ordinal > 0) {
-                ctx.peers.record_marker(mark.user, read.room, ReadMarker { seq: mark.seq, ordinal: mark.ordinal, delivered: mark.seq });
+                ctx.env.peers.record_marker(mark.user, read.room, ReadMarker { seq: mark.seq, ordinal: mark.ordinal, delivered: mark.seq });
             }
             subscribers.send(connection, ServerEvent::Read(read));
         }
-        PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
+        PeerMessage::Send { connection, event } if ctx.env.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
         PeerMessage::Send { .. } => {}
         PeerMessage::SubscribeConnections { user, room, connections } => {
             drop(tokio::spawn(ctx.delivery.enter_room(user, room, connections)))
         }
         PeerMessage::UnsubscribeConnections { user, room, connections } => ctx.delivery.exit_room(user, room, connections),
         PeerMessage::Notice { kind, data, .. } if kind == PRESSURE_NOTICE => subscribers.record_remote_pressure(from, &data),
-        PeerMessage::Notice { kind, .. } if kind == LATE_NOTICE => ctx.peers.recovery.record_late_peer(from),
+        PeerMessage::Notice { kind, .. } if kind == LATE_NOTICE => ctx.env.peers.recovery.record_late_peer(from),
         PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
         PeerMessage::Receipts { room, batch } => subscribers.handle_remote_receipts(room, batch),
         PeerMessage::ReadCounts { room, user, connection } => {
-            subscribers.send_read_counts(room, user, ctx.peers.local_connection_id(from, connection))
+            subscribers.send_read_counts(room, user, ctx.env.peers.local_connection_id(from, connection))
         }
         PeerMessage::Viewers { room, count } => ctx.relay.set_remote_viewers(room, (from, table), count),
         PeerMessage::EndViewing { user, scope } => subscribers.end_viewing(user, scope),
@@ -127,9 +127,9 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
 
 fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec<Forwarded>) {
     let slot = ctx.reader.slot(room);
-    if !ctx.ring.is_local(slot) {
+    if !ctx.env.ring.is_local(slot) {
         let outcomes = requests.into_iter().map(|request| (request.token, Outcome::Moved)).collect();
-        ctx.peers.send(from, &PeerMessage::Outcomes { outcomes });
+        ctx.env.peers.send(from, &PeerMessage::Outcomes { outcomes });
         return;
     }
     let mut permitted = Vec::with_capacity(requests.len());
@@ -172,7 +172,7 @@ pub(super) fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), 
             }
             drop(permit);
             tokio::time::sleep(backoff.next_jittered(rand::random())).await;
-            permit = Some(ctx.peers.recovery.admit(Work::Renewal, 1).await);
+            permit = Some(ctx.env.peers.recovery.admit(Work::Renewal, 1).await);
         }
     });
 }
@@ -187,7 +187,7 @@ pub(super) async fn subscribe(ctx: &Inbound, from: NodeId, room: RoomId, request
 
 fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, seq): ChangeId, change: UserChange) {
     let is_mention = matches!(change, UserChange::Mentioned { .. });
-    if ctx.router.session_owner(user).is_some() && table <= ctx.ring.version() {
+    if ctx.env.router.session_owner(user).is_some() && table <= ctx.env.ring.version() {
         // The new session owner may be about to fetch the cached session.
         ctx.sessions.invalidate_cached_updates(user, is_mention);
         // The room's owner resends a membership change once it has the table, but not a mention.
@@ -197,9 +197,9 @@ fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, 
         return;
     }
     // A former owner's join may have been undone so long ago that the session no longer knows the removal's seq.
-    let newest_table = ctx.peers.tail_users.lock().newest_table();
+    let newest_table = ctx.env.peers.tail_users.lock().newest_table();
     let may_be_former_owner =
-        (table <= ctx.ring.version() && ctx.reader.owner(room) != Some(from)) || table.max(ctx.ring.version()) < newest_table;
+        (table <= ctx.env.ring.version() && ctx.reader.owner(room) != Some(from)) || table.max(ctx.env.ring.version()) < newest_table;
     if matches!(change, UserChange::Joined { .. }) && may_be_former_owner {
         return rescan::schedule_users(ctx, [user]);
     }
@@ -211,7 +211,7 @@ fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, 
 
 /// Spares the session a reread when the sender asks for its confirmation.
 fn record_received(ctx: &Inbound, change: ChangeId) {
-    if ctx.router.session_owner(change.0).is_none() {
-        ctx.peers.received_changes.lock().record(change, tokio::time::Instant::now().into_std());
+    if ctx.env.router.session_owner(change.0).is_none() {
+        ctx.env.peers.received_changes.lock().record(change, tokio::time::Instant::now().into_std());
     }
 }

@@ -16,7 +16,6 @@ mod table_diff;
 
 use std::sync::{Arc, OnceLock};
 
-use cluster::Ring;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use schema::peer::{FallbackRequest, FallbackResponse, PeerResponse};
@@ -28,9 +27,10 @@ use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::Subscribers;
+use crate::env::NodeEnv;
 use crate::history::Reader;
 use crate::room::Rooms;
-use crate::routing::{PeerReceiver, Peers, Router};
+use crate::routing::PeerReceiver;
 use crate::session::Sessions;
 use crate::telemetry::hot::HotRooms;
 use early::EarlyMessages;
@@ -57,14 +57,12 @@ type OnFallback = Box<dyn Fn(String, FallbackRequest) -> BoxFuture<'static, Fall
 
 /// Handles what other nodes send.
 pub struct Inbound {
-    pub ring: Arc<Ring>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
     pub relay: Arc<Relay>,
     pub hot: Arc<Mutex<HotRooms>>,
-    pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub sessions: Arc<Sessions>,
     pub rooms: Arc<Rooms>,
@@ -85,7 +83,7 @@ impl Inbound {
     /// Handles the messages that arrived during start-up, and all later ones.
     pub fn start(self: &Arc<Self>) {
         let handler: Arc<dyn PeerReceiver> = self.clone();
-        self.peers.start(&handler);
+        self.env.peers.start(&handler);
         maintenance::spawn(self);
     }
     pub fn handle_revoked(&self, user: UserId, login: LoginId) {

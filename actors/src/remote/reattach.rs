@@ -43,7 +43,7 @@ async fn resend_markers(ctx: &Inbound, user: UserId, markers: &[ForwardedMarker]
     }
     ctx.sessions.rooms_of(user).await?;
     for entry in markers {
-        ctx.peers.record_marker(user, entry.room, entry.marker);
+        ctx.env.peers.record_marker(user, entry.room, entry.marker);
         ctx.sessions.send_marker(user, entry.room, entry.marker, true);
     }
     Ok(())
@@ -57,7 +57,7 @@ async fn repair_connections(ctx: &Arc<Inbound>, user: UserId, details: &Details)
         attachments.iter().map(|attachment| ctx.delivery.start_fetch(user, attachment.connection, Scope::RoomList)).collect();
     let Some(mut rooms) = attach_all(ctx, user, &attachments, details.needs_replay).await? else { return Ok(Verdict::Skipped) };
     // For a local session, the attachment has updated the presence rooms.
-    if ctx.router.session_owner(user).is_some() {
+    if ctx.env.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|entry| entry.room)));
     }
     let listed: HashSet<RoomId> = rooms.iter().map(|entry| entry.room).collect();
@@ -105,5 +105,9 @@ async fn attach_all(
 }
 
 fn local_attachments(ctx: &Inbound, user: UserId) -> Vec<Attachment> {
-    ctx.presence.attachments(user).into_iter().filter(|attachment| ctx.peers.remote_connection(attachment.connection).is_none()).collect()
+    ctx.presence
+        .attachments(user)
+        .into_iter()
+        .filter(|attachment| ctx.env.peers.remote_connection(attachment.connection).is_none())
+        .collect()
 }

@@ -60,12 +60,12 @@ pub(super) fn schedule_if_marked(ctx: &Arc<Inbound>, node: NodeId) {
 /// Schedules a rescan of the users whose notifications did not arrive. Returns false unless all the sessions are local.
 pub(super) fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> bool {
     let UnconfirmedChanges { changes, slots } = unconfirmed;
-    let is_local = changes.iter().all(|(user, ..)| ctx.router.session_owner(*user).is_none())
-        && slots.iter().all(|slot| slot.0 < ctx.ring.slots() && ctx.ring.is_local(*slot));
+    let is_local = changes.iter().all(|(user, ..)| ctx.env.router.session_owner(*user).is_none())
+        && slots.iter().all(|slot| slot.0 < ctx.env.ring.slots() && ctx.env.ring.is_local(*slot));
     if !is_local {
         return false;
     }
-    let mut missed = ctx.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
+    let mut missed = ctx.env.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
     for (user, room, _) in missed.extract_if(.., |change| *change == unread_flag_removal(change.0, change.1)) {
         ctx.sessions.send_marker(user, room, ReadMarker::default(), false);
     }
@@ -162,5 +162,5 @@ fn rescan_users(ctx: &Inbound) {
         ctx.sessions.directory.for_each_active(|user, _| _ = users.insert(user));
     }
     // The new owner of a session that has moved got no valid snapshot.
-    ctx.sessions.reread(users.into_iter().filter(|user| ctx.router.session_owner(*user).is_none()));
+    ctx.sessions.reread(users.into_iter().filter(|user| ctx.env.router.session_owner(*user).is_none()));
 }

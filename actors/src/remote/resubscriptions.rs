@@ -99,7 +99,7 @@ async fn run(ctx: Weak<Inbound>, slot: SlotId) {
         let Some(table) = ctx.resubscriptions.next_round(slot) else { return };
         // The takeover goes first. It also invalidates the views that are being loaded.
         if !ctx.reader.wait_until_caught_up(slot, table, SERVING_TIMEOUT).await {
-            if !ctx.ring.is_local(slot) {
+            if !ctx.env.ring.is_local(slot) {
                 // A subscriber that asked the wrong node asks again when it gets the new table.
                 drop(ctx.resubscriptions.take(slot));
             }
@@ -141,7 +141,7 @@ async fn renew(ctx: &Inbound, slot: SlotId, requests: Vec<Resubscription>) -> Op
 }
 
 async fn admit(ctx: &Inbound, rooms: usize) -> impl Send {
-    (ctx.resubscriptions.store_calls.acquire().await, ctx.peers.recovery.admit(Work::Renewal, rooms).await)
+    (ctx.resubscriptions.store_calls.acquire().await, ctx.env.peers.recovery.admit(Work::Renewal, rooms).await)
 }
 
 async fn renew_changed(ctx: &Inbound, request: Resubscription) -> Result<(), store::Error> {
@@ -161,7 +161,7 @@ fn confirm_unchanged(ctx: &Inbound, mut requests: Vec<Resubscription>) -> Vec<Re
         counts.extend(online.map(|online| (request.room, online)));
         online.is_none()
     });
-    batches.send(&ctx.peers);
+    batches.send(&ctx.env.peers);
     for (room, online) in counts {
         // A newer count may have overtaken the batch.
         if online == 0 || ctx.subscribers.view(room).is_some_and(|view| view.online != online) {

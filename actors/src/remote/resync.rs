@@ -21,9 +21,9 @@ const GRACE_MAX: Duration = Duration::from_secs(30);
 
 /// The outbound link to `node` is up. The node may have missed earlier messages.
 pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
-    ctx.peers.send_begin(node);
+    ctx.env.peers.send_begin(node);
     resync_peer(ctx, node);
-    resend_membership_changes(ctx, |user| ctx.router.session_owner(user) == Some(node));
+    resend_membership_changes(ctx, |user| ctx.env.router.session_owner(user) == Some(node));
     rescan::retry_confirmations(ctx);
 }
 
@@ -37,9 +37,9 @@ fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool
 /// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost.
 pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, position: Position) {
     ctx.delivery.topics.record_link_change();
-    ctx.peers.tail_users.lock().forget_node(node);
+    ctx.env.peers.tail_users.lock().forget_node(node);
     let links = ctx.link_changes.lock();
-    if let Some(since_ms) = ctx.peers.ledger(node, |ledger, now_ms| ledger.on_begin(position, now_ms)) {
+    if let Some(since_ms) = ctx.env.peers.ledger(node, |ledger, now_ms| ledger.on_begin(position, now_ms)) {
         drop_peer(ctx, node, since_ms);
     }
     drop(links);
@@ -51,39 +51,39 @@ pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, position
 /// Tells the session cache whether notifications are being received from all slot owners.
 fn update_notification_coverage(ctx: &Inbound) {
     // Orders concurrent updates.
-    let _notifications = ctx.peers.notifications.lock();
-    let senders = ctx.peers.nodes_where(Ledger::is_receiving);
-    let is_receiving = |owner: NodeId| owner == ctx.ring.node() || senders.contains(&owner);
-    ctx.sessions.snapshots.set_coverage(ctx.ring.table().slots.iter().all(|slot| is_receiving(slot.owner)), Instant::now());
+    let _notifications = ctx.env.peers.notifications.lock();
+    let senders = ctx.env.peers.nodes_where(Ledger::is_receiving);
+    let is_receiving = |owner: NodeId| owner == ctx.env.ring.node() || senders.contains(&owner);
+    ctx.sessions.snapshots.set_coverage(ctx.env.ring.table().slots.iter().all(|slot| is_receiving(slot.owner)), Instant::now());
 }
 
 /// Recovers what was lost on the way to or from `node`.
 fn resync_peer(ctx: &Inbound, node: NodeId) {
     ctx.rooms.forwards.mark_for_resend(|to, _| to == node);
     ctx.delivery.fail_forwarded(|requests, _| requests.take_sent_to(node));
-    let Some((own, peers)) = ctx.peers.ledger(node, Ledger::take_due) else { return };
+    let Some((own, peers)) = ctx.env.peers.ledger(node, Ledger::take_due) else { return };
     for topics in peers.chunks(CHANGES_MAX) {
-        ctx.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() });
+        ctx.env.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() });
     }
     renew(ctx, node, own);
-    on_new_route(ctx, |slot| ctx.ring.placement(slot).owner == node);
+    on_new_route(ctx, |slot| ctx.env.ring.placement(slot).owner == node);
 }
 
 fn on_new_route(ctx: &Inbound, is_affected: impl Fn(SlotId) -> bool) {
-    ctx.peers.jobs.lock().on_new_route(is_affected, ctx.router.elapsed_ms());
-    ctx.peers.jobs_changed.notify_one();
-    ctx.peers.routes_changed.notify_waiters();
+    ctx.env.peers.jobs.lock().on_new_route(is_affected, ctx.env.router.elapsed_ms());
+    ctx.env.peers.jobs_changed.notify_one();
+    ctx.env.peers.routes_changed.notify_waiters();
 }
 
 /// The inbound link from `node` has ended. Its subscriptions stay for now.
 pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
     // The peer may have crashed between a write and its notice.
     ctx.delivery.topics.record_link_change();
-    ctx.peers.ledger(node, Ledger::on_inbound_ended);
+    ctx.env.peers.ledger(node, Ledger::on_inbound_ended);
     // Must follow the previous line, so that a response still in flight is no longer trusted.
-    ctx.peers.tail_users.lock().forget_node(node);
+    ctx.env.peers.tail_users.lock().forget_node(node);
     update_notification_coverage(ctx);
-    if ctx.ring.table().slots.iter().all(|slot| slot.owner != node) {
+    if ctx.env.ring.table().slots.iter().all(|slot| slot.owner != node) {
         // A node that has handed its slots over may never return, and no takeover reads its mark.
         rescan::schedule_if_marked(ctx, node);
         drop_counts(ctx, node);
@@ -92,10 +92,10 @@ pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
 
 /// Must be called once a second.
 pub(super) fn drop_expired_peers(ctx: &Inbound) {
-    let grace_ms = GRACE_MAX.min(ctx.connector.config.offline_after).as_millis() as u64;
-    for node in ctx.peers.nodes_where(Ledger::is_keeping) {
+    let grace_ms = GRACE_MAX.min(ctx.env.config.offline_after).as_millis() as u64;
+    for node in ctx.env.peers.nodes_where(Ledger::is_keeping) {
         let _links = ctx.link_changes.lock();
-        if let Some(since_ms) = ctx.peers.ledger(node, |ledger, now_ms| ledger.expire(grace_ms, now_ms)) {
+        if let Some(since_ms) = ctx.env.peers.ledger(node, |ledger, now_ms| ledger.expire(grace_ms, now_ms)) {
             drop_peer(ctx, node, since_ms);
         }
     }
@@ -103,7 +103,7 @@ pub(super) fn drop_expired_peers(ctx: &Inbound) {
 
 /// Drops the node's subscriptions, watches, counts and attachments. `since_ms` is when its link ended.
 fn drop_peer(ctx: &Inbound, node: NodeId, since_ms: u64) {
-    let is_on_node = |connection: ConnectionId| ctx.peers.remote_connection(connection).is_some_and(|(owner, _)| owner == node);
+    let is_on_node = |connection: ConnectionId| ctx.env.peers.remote_connection(connection).is_some_and(|(owner, _)| owner == node);
     for (user, Attachment { connection, .. }) in ctx.presence.attachments_matching(is_on_node) {
         crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, connection, since_ms);
     }
@@ -115,7 +115,7 @@ fn drop_peer(ctx: &Inbound, node: NodeId, since_ms: u64) {
 /// For a silent node whose sessions have moved. Their new owners count the same users.
 fn drop_counts(ctx: &Inbound, node: NodeId) {
     ctx.relay.remove_node(node);
-    ctx.peers.ledger(node, |ledger, _| ledger.invalidate(Topic::Counts));
+    ctx.env.peers.ledger(node, |ledger, _| ledger.invalidate(Topic::Counts));
 }
 
 /// Acts on the differences between `previous` and the ring's current table. It notifies the actors of slots that this node gained or lost.
@@ -137,11 +137,12 @@ pub(crate) async fn apply_table_yielding(ctx: &Arc<Inbound>, previous: &Table) {
 
 /// The part of a table change that waiting requests need. Its cost does not depend on the number of connections.
 fn reroute(ctx: &Arc<Inbound>, previous: &Table) -> TableDiff {
-    ctx.peers.set_table_version(ctx.ring.version());
-    let diff = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());
+    ctx.env.peers.set_table_version(ctx.env.ring.version());
+    let diff = TableDiff::between(previous, &ctx.env.ring.table(), ctx.env.ring.node());
     // Slots go first, because rooms are waiting for them.
     for slot in &diff.placed {
-        let _ = ctx.router.slot(*slot).cast(SlotMessage::PlacementChanged { previous_owner: previous.slots[usize::from(slot.0)].owner });
+        let _ =
+            ctx.env.router.slot(*slot).cast(SlotMessage::PlacementChanged { previous_owner: previous.slots[usize::from(slot.0)].owner });
     }
     ctx.early.release_ready(ctx);
     if !diff.changed.is_empty() {
@@ -169,30 +170,31 @@ fn renew_moved(ctx: &Arc<Inbound>, previous: &Table, TableDiff { changed, lost, 
     let previous_owners: HashSet<NodeId> = changed.iter().copied().map(previous_owner).collect();
     {
         let _links = ctx.link_changes.lock();
-        let silent = ctx.peers.nodes_where(Ledger::is_keeping);
+        let silent = ctx.env.peers.nodes_where(Ledger::is_keeping);
         silent.into_iter().filter(|node| previous_owners.contains(node)).for_each(|node| drop_counts(ctx, node));
     }
     if !lost.is_empty() {
-        let is_local = |connection| ctx.peers.remote_connection(connection).is_none();
-        ctx.delivery.update_online_counts(ctx.presence.release_sessions(|user| lost.contains(&ctx.router.session_slot(user)), is_local));
+        let is_local = |connection| ctx.env.peers.remote_connection(connection).is_none();
+        ctx.delivery
+            .update_online_counts(ctx.presence.release_sessions(|user| lost.contains(&ctx.env.router.session_slot(user)), is_local));
     }
-    let now_ms = ctx.router.elapsed_ms();
-    let long_outages = ctx.peers.nodes_where(|ledger| ledger.is_outage_long(now_ms));
+    let now_ms = ctx.env.router.elapsed_ms();
+    let long_outages = ctx.env.peers.nodes_where(|ledger| ledger.is_outage_long(now_ms));
     renew_signals_and_sessions(ctx, &changed, |slot| long_outages.contains(&previous_owner(slot)));
-    let table = ctx.ring.table();
+    let table = ctx.env.ring.table();
     // An owner that did not hand its slot over may have failed with unconfirmed changes.
     let taken_over = changed.iter().filter(|slot| table.slots[usize::from(slot.0)].from.is_none());
-    let failed = taken_over.copied().map(previous_owner).filter(|node| *node != ctx.ring.node());
-    ctx.peers.failed_owners.send_replace(failed.clone().collect());
+    let failed = taken_over.copied().map(previous_owner).filter(|node| *node != ctx.env.ring.node());
+    ctx.env.peers.failed_owners.send_replace(failed.clone().collect());
     failed.for_each(|node| rescan::schedule_if_marked(ctx, node));
     on_new_route(ctx, |slot| changed.contains(&slot));
     // Notifications to the former session owners were lost if those had the new table first.
-    resend_membership_changes(ctx, |user| changed.contains(&ctx.router.session_slot(user)));
+    resend_membership_changes(ctx, |user| changed.contains(&ctx.env.router.session_slot(user)));
 }
 
 /// Registers this node's state in these topics at `owner` again.
 pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
-    let is_outage_long = ctx.peers.ledger(owner, |ledger, now_ms| ledger.is_outage_long(now_ms));
+    let is_outage_long = ctx.env.peers.ledger(owner, |ledger, now_ms| ledger.is_outage_long(now_ms));
     let mut rooms = Vec::new();
     let mut watched = Vec::new();
     let mut users = HashSet::new();
@@ -200,7 +202,7 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
     for topic in topics {
         match topic {
             Topic::Everything => {
-                let slots = (0..ctx.ring.slots()).map(SlotId).filter(|slot| ctx.ring.placement(*slot).owner == owner);
+                let slots = (0..ctx.env.ring.slots()).map(SlotId).filter(|slot| ctx.env.ring.placement(*slot).owner == owner);
                 let slots: HashSet<SlotId> = slots.collect();
                 ctx.subscribers.renew_slots(&ctx.reader, slots.iter().copied());
                 renew_signals_and_sessions(ctx, &slots, |_| is_outage_long);
@@ -214,7 +216,7 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
             Topic::Session(user) => _ = users.insert(user),
             Topic::Connection(connection) => _ = connections.insert(connection),
             Topic::Detached(user, connection) if ctx.presence.has(user, connection) => {}
-            Topic::Detached(user, connection) => _ = ctx.peers.send(owner, &PeerMessage::Detached { user, connection }),
+            Topic::Detached(user, connection) => _ = ctx.env.peers.send(owner, &PeerMessage::Detached { user, connection }),
         }
     }
     ctx.subscribers.renew_rooms(&ctx.reader, owner, rooms);
@@ -223,29 +225,29 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
     if !connections.is_empty() {
         users.extend(ctx.presence.attachments_matching(|connection| connections.contains(&connection)).into_iter().map(|(user, _)| user));
     }
-    let users = users.into_iter().map(|user| (user, ctx.peers.forwarded_markers.lock(user.as_bytes()).of(user))).collect();
+    let users = users.into_iter().map(|user| (user, ctx.env.peers.forwarded_markers.lock(user.as_bytes()).of(user))).collect();
     reattach(ctx, users, |_| is_outage_long);
 }
 
 /// Renews all but the subscriptions in these slots. `needs_refresh` selects those whose session owner was unreachable for long.
 fn renew_signals_and_sessions(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(SlotId) -> bool) {
-    let is_affected = |user| slots.contains(&ctx.router.session_slot(user));
+    let is_affected = |user| slots.contains(&ctx.env.router.session_slot(user));
     let is_affected_room = |room: RoomId| slots.contains(&ctx.reader.slot(room));
     ctx.relay.resend_counts(&is_affected_room);
     ctx.delivery.resend_receipts(&is_affected_room);
     ctx.delivery.watch(ctx.presence.watched(is_affected));
-    let mut users: HashMap<_, _> = ctx.peers.forwarded_markers.each().flat_map(|markers| markers.matching(is_affected)).collect();
-    let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());
+    let mut users: HashMap<_, _> = ctx.env.peers.forwarded_markers.each().flat_map(|markers| markers.matching(is_affected)).collect();
+    let attached = ctx.presence.attachments_matching(|connection| ctx.env.peers.remote_connection(connection).is_none());
     attached.into_iter().filter(|(user, _)| is_affected(*user)).for_each(|(user, _)| _ = users.entry(user).or_default());
     reattach(ctx, users, needs_refresh);
 }
 
 /// Queues a reattachment for each user. Their recent markers go with the job, because they may expire before it runs.
 fn reattach(ctx: &Inbound, users: HashMap<UserId, Vec<ForwardedMarker>>, needs_refresh: impl Fn(SlotId) -> bool) {
-    let mut jobs = ctx.peers.jobs.lock();
+    let mut jobs = ctx.env.peers.jobs.lock();
     for (user, markers) in users {
-        let slot = ctx.router.session_slot(user);
+        let slot = ctx.env.router.session_slot(user);
         jobs.add(slot, Job::Reattach(user), Details { needs_refresh: needs_refresh(slot), needs_replay: true, markers });
     }
-    ctx.peers.jobs_changed.notify_one();
+    ctx.env.peers.jobs_changed.notify_one();
 }

@@ -25,8 +25,8 @@ const CHANGES_MAX: usize = 4_096;
 pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, request: PeerRequest) -> PeerResponse {
     if let PeerRequest::Attach { user, .. } = request {
         // An attachment made under an older grant would be discarded with the new table, and the caller would not retry.
-        let has_table = || ctx.router.session_owner(user).is_some() || ctx.ring.version() >= table;
-        if !ctx.reader.wait_for_slot(ctx.router.session_slot(user), Instant::now() + TABLE_TIMEOUT, has_table).await {
+        let has_table = || ctx.env.router.session_owner(user).is_some() || ctx.env.ring.version() >= table;
+        if !ctx.reader.wait_for_slot(ctx.env.router.session_slot(user), Instant::now() + TABLE_TIMEOUT, has_table).await {
             return PeerResponse::NotOwner;
         }
     }
@@ -45,18 +45,18 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         PeerRequest::Sessions { slot, grant } => crate::session::ownership::serve_handover(&ctx.sessions, slot, grant).await,
         PeerRequest::Memberships { user, others } => serve_memberships(ctx, from, user, others),
         // With an older table, this node would not know where the caller's slots have moved.
-        PeerRequest::RecentMemberships { .. } if ctx.ring.version() < table => PeerResponse::NotOwner,
+        PeerRequest::RecentMemberships { .. } if ctx.env.ring.version() < table => PeerResponse::NotOwner,
         PeerRequest::RecentMemberships { user } => match ctx.reader.memberships_as_session_owner(user).await {
             Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), changed_users: None },
             None => PeerResponse::Unavailable,
         },
         PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } | PeerRequest::RoomsAfter { user, .. }
-            if ctx.router.session_owner(user).is_some() =>
+            if ctx.env.router.session_owner(user).is_some() =>
         {
             PeerResponse::NotOwner
         }
         PeerRequest::Attach { user, connection, login, is_reattach } => {
-            let attachment = Attachment { connection: ctx.peers.local_connection_id(from, connection), login };
+            let attachment = Attachment { connection: ctx.env.peers.local_connection_id(from, connection), login };
             match crate::connect::initial_sync::attach_at_session_owner(&ctx.connector, user, attachment, is_reattach).await {
                 Ok(rooms) => ctx.sessions.rooms_response(rooms, None),
                 Err(_) => PeerResponse::Unavailable,
@@ -113,8 +113,8 @@ pub async fn serve_excerpt(
 
 fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<UserId>) -> PeerResponse {
     // The table is read first, so that the served slots and the user list are at least as new as it is.
-    let table = ctx.ring.table();
-    let local_node = ctx.ring.node();
+    let table = ctx.env.ring.table();
+    let local_node = ctx.env.ring.node();
     let (mut others, served, changed_users) = ctx.reader.memberships().for_users_with_listing(others.into_iter().chain([user]));
     let changes = others.pop().unwrap_or_default();
     let mut total = 0;
@@ -125,7 +125,7 @@ fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<User
     let fitting = fitting.count();
     others.truncate(fitting);
     let serves_all = (0..).map(SlotId).zip(&table.slots).all(|(slot, placement)| placement.owner != local_node || served.contains(slot));
-    let is_owned_by_caller = |user: &UserId| table.slots[usize::from(ctx.router.session_slot(*user).0)].owner == from;
+    let is_owned_by_caller = |user: &UserId| table.slots[usize::from(ctx.env.router.session_slot(*user).0)].owner == from;
     let changed_users = changed_users
         .filter(|_| serves_all)
         .map(|changed_users| (table.version, changed_users.into_iter().filter(is_owned_by_caller).collect()));

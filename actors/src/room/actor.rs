@@ -123,7 +123,7 @@ impl Actor for RoomActor {
         myself: ActorRef<RoomMessage>,
         (ctx, room, activation, slot): Self::Arguments,
     ) -> Result<State, ActorProcessingErr> {
-        let tick_interval = (ctx.config.room_idle / 4).max(Duration::from_millis(50));
+        let tick_interval = (ctx.env.config.room_idle / 4).max(Duration::from_millis(50));
         crate::tick::send_to(myself, tick_interval, || RoomMessage::Tick);
         let pending = FastMap::default();
         let last_used = Instant::now();
@@ -172,7 +172,7 @@ impl Actor for RoomActor {
             state.ctx.reader.remember_members(state.room, ticket, loaded.members.iter());
         }
         let core = Core::new(state.room, loaded);
-        state.core = Some(if state.ctx.peers.is_clustered() { core.clustered() } else { core });
+        state.core = Some(if state.ctx.env.peers.is_clustered() { core.clustered() } else { core });
         state.usage.set(state.memory_bytes());
         metrics().rooms_active.increment(1.0);
         Ok(())
@@ -231,9 +231,9 @@ impl Actor for RoomActor {
 impl State {
     fn tick(&mut self) {
         let Some(core) = &mut self.core else { return };
-        let mut idle_max = self.ctx.config.room_idle;
+        let mut idle_max = self.ctx.env.config.room_idle;
         if let Some(age) = self.ctx.memory.age_limit() {
-            core.evict_before(self.ctx.reader.clock.wall_ms().saturating_sub(age.as_millis() as u64));
+            core.evict_before(self.ctx.env.clock.wall_ms().saturating_sub(age.as_millis() as u64));
             idle_max = idle_max.min(age.max(IDLE_MIN));
         }
         if core.is_idle() && self.last_used.elapsed() >= idle_max {
@@ -250,7 +250,7 @@ impl State {
         let Request { user, header, command, responder } = request;
         let token = self.next_token;
         self.next_token += 1;
-        let resend = (self.ctx.peers.is_clustered() && responder.is_local()).then(|| (user, header, command.clone()));
+        let resend = (self.ctx.env.peers.is_clustered() && responder.is_local()).then(|| (user, header, command.clone()));
         self.pending.insert(token, PendingRequest { responder, resend });
         RoomRequest { token, user, header, command }
     }
@@ -261,7 +261,7 @@ impl State {
         let room = self.room;
         let Some(owner) = ctx.reader.owner(room).filter(|_| self.last_used.elapsed() < HANDOVER_TTL) else { return };
         if let Some(state) = self.core.as_ref().and_then(Core::snapshot) {
-            ctx.peers.send_room_snapshot(owner, room, state);
+            ctx.env.peers.send_room_snapshot(owner, room, state);
         }
     }
 
@@ -273,9 +273,9 @@ impl State {
         let mut responses = Vec::new();
         let mut direct_responses = Vec::new();
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");
-        core.set_feature_level(self.ctx.reader.feature_level());
-        let wall_ms = self.ctx.reader.clock.wall_ms();
-        let is_clock_behind = core.state().is_far_ahead(wall_ms) && !self.ctx.reader.clock.may_rewind();
+        core.set_feature_level(self.ctx.env.ring.feature_level());
+        let wall_ms = self.ctx.env.clock.wall_ms();
+        let is_clock_behind = core.state().is_far_ahead(wall_ms) && !self.ctx.env.clock.may_rewind();
         let now_ms = if is_clock_behind { core.state().at } else { wall_ms };
         let policy = self.ctx.policy.get().and_then(Weak::upgrade);
         let source = self.ctx.reader.restrictions.get();

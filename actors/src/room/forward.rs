@@ -60,7 +60,7 @@ impl Forwards {
         let deadline_ms = self.now_ms() + FORWARD_TIMEOUT_MS;
         let mut pending = self.pending.lock(room.as_bytes());
         for Request { user, header, command, responder } in requests {
-            ctx.peers.record_forward(slot, user, &command);
+            ctx.env.peers.record_forward(slot, user, &command);
             pending.add(slot, (user, header, command), responder, deadline_ms);
         }
         self.send_due(&mut pending, ctx);
@@ -108,8 +108,8 @@ impl Forwards {
 
     /// Sends the unsent requests in order, batched by room. After a failed send, the room's later requests stay unsent too.
     fn send_due(&self, pending: &mut Pending<Responder>, ctx: &Rooms) {
-        let table = ctx.ring.table();
-        for due in pending.due(ctx.ring.node(), |slot| table.slots[usize::from(slot.0)].owner) {
+        let table = ctx.env.ring.table();
+        for due in pending.due(ctx.env.ring.node(), |slot| table.slots[usize::from(slot.0)].owner) {
             match due {
                 Due::HandleLocally { room, requests } => {
                     let local = requests.into_iter().map(|(request, responder)| Request {
@@ -127,7 +127,7 @@ impl Forwards {
                         let tracer = &ctx.subscribers.tracer;
                         let traced = tracer.flags_for(requests.iter().map(|request| request.header.cmid));
                         let message = PeerMessage::Requests { room, requests, traced };
-                        let is_sent = ctx.peers.send(to, &message);
+                        let is_sent = ctx.env.peers.send(to, &message);
                         let PeerMessage::Requests { requests, .. } = message else { unreachable!("built above") };
                         if !is_sent {
                             pending.mark_unsent(&requests);

@@ -66,7 +66,7 @@ impl Rooms {
         let prefix = Annotation::key_of(room, target, &[b"r", user.as_bytes().as_slice(), first.to_string().as_bytes()].concat());
         let range = Range::all(prefix.clone(), SPELLINGS_MAX).to([&prefix.sort[..], &[u8::MAX]].concat()).from(prefix.sort);
         let mut requests = Vec::new();
-        for (Annotation(stored), _) in self.reader.records.list::<Annotation>(range).await? {
+        for (Annotation(stored), _) in self.env.records.list::<Annotation>(range).await? {
             if let EventBody::React { emoji: spelling, on: true, .. } = stored.body
                 && spelling != *emoji
                 && same(&spelling, emoji)

@@ -2,12 +2,11 @@
 
 use std::sync::{Arc, OnceLock, Weak};
 
-use cluster::Ring;
 use schema::client::RoomCommand;
 use schema::{ErrorCode, RoomId};
 
-use crate::config::Config;
 use crate::delivery::subscribers::Subscribers;
+use crate::env::NodeEnv;
 use crate::error::Refused;
 use crate::history::Reader;
 use crate::journal::SlotMessage;
@@ -20,18 +19,14 @@ use crate::room::policy::Policy;
 use crate::room::reply::Responder;
 use crate::room::{Request, RoomMessage};
 use crate::routing::directory::{Directory, SendOutcome};
-use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
 /// This node's rooms. Each room actor holds one pointer to it.
 pub struct Rooms {
-    pub config: Arc<Config>,
-    pub ring: Arc<Ring>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
-    pub router: Arc<Router>,
     pub sessions: Arc<Sessions>,
     pub directory: Directory<RoomId, RoomMessage>,
     pub forwards: Forwards,
@@ -77,7 +72,7 @@ impl Rooms {
     /// Sends a message to the room's local actor. For a passive room, the directory queues the message and the slot actor starts the room.
     pub fn send_to_room(&self, room: RoomId, message: RoomMessage) {
         if self.directory.send(room, message) == SendOutcome::Wake {
-            let _ = self.router.slot(self.reader.slot(room)).cast(SlotMessage::WakeRoom(room));
+            let _ = self.env.router.slot(self.reader.slot(room)).cast(SlotMessage::WakeRoom(room));
         }
     }
     /// Sends local users' requests to the room, in order, wherever it is owned.

@@ -88,10 +88,10 @@ impl Actor for SessionActor {
     type Arguments = (Arc<Sessions>, UserId);
 
     async fn pre_start(&self, myself: ActorRef<SessionMessage>, (ctx, user): Self::Arguments) -> Result<State, ActorProcessingErr> {
-        let tick_interval = (ctx.config.session_idle / 2).clamp(Duration::from_millis(50), SAVE_INTERVAL);
+        let tick_interval = (ctx.env.config.session_idle / 2).clamp(Duration::from_millis(50), SAVE_INTERVAL);
         crate::tick::send_to(myself, tick_interval, || SessionMessage::Tick);
         let now = Instant::now();
-        let grant = ctx.router.session_grant(user);
+        let grant = ctx.env.router.session_grant(user);
         let generation = None;
         Ok(State {
             ctx,
@@ -112,7 +112,7 @@ impl Actor for SessionActor {
         let ctx = &state.ctx;
         let user = state.user;
         ctx.init_ownership();
-        ctx.ownership.wait_for_handover(ctx.router.session_slot(user)).await;
+        ctx.ownership.wait_for_handover(ctx.env.router.session_slot(user)).await;
         state.generation = ctx.snapshots.generation_for(user);
         let snapshot = ctx.take_snapshot(user, state.grant);
         state.is_from_snapshot = snapshot.as_ref().is_some_and(|snapshot| snapshot.room_updates.is_some());
@@ -135,10 +135,10 @@ impl Actor for SessionActor {
         // Catches presence up with the changes that happened while the session was passive.
         let counts = state.ctx.presence.set_rooms(&state.ctx.subscribers, state.user, loaded.rooms.keys().copied());
         state.ctx.delivery.update_online_counts(counts);
-        let core = Core::new(state.user, state.ctx.config.offline_after.as_millis() as u64, loaded);
+        let core = Core::new(state.user, state.ctx.env.config.offline_after.as_millis() as u64, loaded);
         core.missed_joins().into_iter().for_each(|missed| drop(myself.cast(SessionMessage::Event(missed))));
         state.core = Some(core);
-        state.moved_during_load = !state.ctx.router.owns_session(user, state.grant);
+        state.moved_during_load = !state.ctx.env.router.owns_session(user, state.grant);
         metrics().sessions_activated.increment(1);
         metrics().sessions_active.increment(1.0);
         Ok(())
@@ -158,7 +158,7 @@ impl Actor for SessionActor {
         }
         match message {
             // The session has moved and is about to get `Leave`. The caller retries at the new owner.
-            SessionMessage::Attach { response, .. } if !state.ctx.router.owns_session(state.user, state.grant) => drop(response),
+            SessionMessage::Attach { response, .. } if !state.ctx.env.router.owns_session(state.user, state.grant) => drop(response),
             SessionMessage::Attach { attachment, is_reattach, response } => {
                 let rooms = state.core().rooms();
                 // The rooms decide who may see the user's presence, so they are set before it is published.
@@ -238,7 +238,7 @@ impl State {
     }
 
     async fn tick(&mut self) {
-        let is_unused = self.last_used.elapsed() >= self.ctx.config.session_idle;
+        let is_unused = self.last_used.elapsed() >= self.ctx.env.config.session_idle;
         // Saves on every tick, unless ticks are frequent.
         if is_unused || self.last_saved.elapsed() >= SAVE_INTERVAL / 2 {
             self.last_saved = Instant::now();
@@ -317,10 +317,10 @@ impl State {
     }
 
     fn is_new_owner_unreachable(&self) -> bool {
-        self.ctx.router.session_owner(self.user).is_some_and(|owner| !self.ctx.peers.reachable_nodes().contains(&owner))
+        self.ctx.env.router.session_owner(self.user).is_some_and(|owner| !self.ctx.env.peers.reachable_nodes().contains(&owner))
     }
     fn is_idle(&self) -> bool {
-        !self.unsaved.has_changes() && !self.needs_reload && self.core().is_idle(self.ctx.router.elapsed_ms())
+        !self.unsaved.has_changes() && !self.needs_reload && self.core().is_idle(self.ctx.env.router.elapsed_ms())
     }
 
     async fn save(&mut self) {
@@ -333,14 +333,14 @@ impl State {
         }
         let write = Box::pin(async {
             if self.unsaved.has_stamped_rows() {
-                let records = &*self.ctx.reader.records;
-                self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await?;
+                let records = &*self.ctx.env.records;
+                self.unsaved.raise_stamps(records, self.user, self.ctx.env.clock.wall_ms()).await?;
                 // A replaced session would stamp a late request after the changes that its successor has acknowledged.
                 self.ctx.confirm_grant(self.user, self.grant).await?;
                 self.unsaved.write(records, self.user).await?;
             }
             // After a move, the background task reports the write.
-            if self.unsaved.is_unconfirmed && self.ctx.router.owns_session(self.user, self.grant) {
+            if self.unsaved.is_unconfirmed && self.ctx.env.router.owns_session(self.user, self.grant) {
                 self.ctx.confirm_grant(self.user, self.grant).await?;
                 self.unsaved.is_unconfirmed = false;
             }
@@ -361,7 +361,7 @@ impl State {
 
     async fn step(&mut self, input: Input) {
         let mut effects = Vec::new();
-        let elapsed_ms = self.ctx.router.elapsed_ms();
+        let elapsed_ms = self.ctx.env.router.elapsed_ms();
         let is_request = input.requester().is_some();
         // The repetition of a status changes nothing in the core, but the first attempt may still be unsaved, or a successor may
         // have stored another status.
@@ -400,10 +400,10 @@ impl State {
             }
             Effect::Send { connection, event } => ctx.subscribers.send(connection, event),
             Effect::Receipt { room, marker } => ctx.publish_marker(user, self.grant, room, marker),
-            Effect::SaveStatus(status) => self.unsaved.set_status(status, ctx.reader.clock.wall_ms()),
+            Effect::SaveStatus(status) => self.unsaved.set_status(status, ctx.env.clock.wall_ms()),
             // The save of each marker was scheduled with its receipt.
             Effect::SaveMarkers(_) => {}
-            Effect::SaveDraft { room, draft_state } => self.unsaved.set_draft_state(room, draft_state, ctx.reader.clock.wall_ms()),
+            Effect::SaveDraft { room, draft_state } => self.unsaved.set_draft_state(room, draft_state, ctx.env.clock.wall_ms()),
             // Legacy rows are no longer written. `load` deletes those that remain.
             Effect::ForgetMentions { .. } => {}
             Effect::SubscribeConnections { room, connections } => Box::pin(self.enter_room(room, connections)).await,
@@ -417,7 +417,7 @@ impl State {
             Effect::PublishPresence(status) => {
                 let last_seen = Box::pin(ctx.delivery.last_seen(user, status, Instant::now())).await;
                 // If the session has moved, the user has been or is about to be removed from this node's online counts.
-                let owns_session = || ctx.router.owns_session(user, self.grant);
+                let owns_session = || ctx.env.router.owns_session(user, self.grant);
                 ctx.delivery.update_online_counts(ctx.presence.set_status(&ctx.subscribers, user, status, last_seen, owns_session));
             }
         }
@@ -428,7 +428,7 @@ impl State {
         let mut local = Vec::new();
         let mut remote = BTreeMap::<_, Vec<_>>::new();
         for connection in connections {
-            match self.ctx.peers.remote_connection(connection) {
+            match self.ctx.env.peers.remote_connection(connection) {
                 None => local.push(connection),
                 Some((node, connection)) => remote.entry(node).or_default().push(connection),
             }

@@ -134,7 +134,7 @@ async fn snapshot_is_invalid_after_the_sessions_grant_changes() {
     while !node.services.sessions.directory.is_passive(user(1)) {
         tokio::task::yield_now().await;
     }
-    assert_eq!(node.services.sessions.snapshots.get(user(1), node.services.router.session_grant(user(1))), None);
+    assert_eq!(node.services.sessions.snapshots.get(user(1), node.services.env.router.session_grant(user(1))), None);
 }
 
 #[test]

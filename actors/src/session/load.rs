@@ -32,7 +32,7 @@ pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSna
 
 /// `is_notified` is false for a session that may have missed a notification, which then asks every room owner.
 pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool) -> Result<Loaded, Error> {
-    let records = &*ctx.reader.records;
+    let records = &*ctx.env.records;
     let mut loaded = connection_state(ctx, user);
     // The tails are read first, so that a change projected in between appears in the room list.
     let recent = ctx.reader.recent_memberships(user, is_notified).await;
@@ -70,7 +70,7 @@ pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool)
 pub(super) async fn load_marker(ctx: &Sessions, user: UserId, room: RoomId) -> Result<Option<ReadMarker>, Error> {
     let mut unsaved = ctx.unsaved_markers_of(user);
     unsaved.retain(|(other, _)| *other == room);
-    let row = ctx.reader.records.get(Marker::key_of(user, room)).await?;
+    let row = ctx.env.records.get(Marker::key_of(user, room)).await?;
     Ok(highest(decode_markers(row.as_slice())?, unsaved).pop().map(|(_, marker)| marker))
 }
 

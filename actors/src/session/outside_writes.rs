@@ -54,18 +54,18 @@ impl Sessions {
     /// Stores a marker that came over REST, and passes it to the session. Errors: the outcome is unknown.
     pub(crate) async fn store_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker) -> Result<(), Error> {
         let receipt = UnsavedReceipt { read: marker.seq, delivered: marker.delivered };
-        self.reader.records.put_max_many(receipt.rows((room, user)).chain([marker_row(user, room, marker)]).collect()).await?;
-        if self.peers.is_clustered() {
-            self.peers.record_marker(user, room, marker);
+        self.env.records.put_max_many(receipt.rows((room, user)).chain([marker_row(user, room, marker)]).collect()).await?;
+        if self.env.peers.is_clustered() {
+            self.env.peers.record_marker(user, room, marker);
         }
-        let grant = self.router.session_grant(user);
+        let grant = self.env.router.session_grant(user);
         self.send_stored_marker(user, room, marker, true);
-        if self.router.session_owner(user).is_none() {
+        if self.env.router.session_owner(user).is_none() {
             return self.confirm_grant(user, grant).await;
         }
         // The marker is acknowledged even if its message is still on its way, so that message must not clear a later unread flag.
         let confirmed = self.reader.confirm_change(marker_change(user, room, marker.seq));
-        match try_join(confirmed, self.reader.records.fetch::<DraftRow>(DraftRow::key_of(user, room))).await? {
+        match try_join(confirmed, self.env.records.fetch::<DraftRow>(DraftRow::key_of(user, room))).await? {
             (_, Some((DraftRow { unread_from: Some(_), .. }, _))) => self.clear_unread_flag(user, room).await,
             _ => Ok(()),
         }
@@ -100,13 +100,13 @@ impl Sessions {
 
     /// Errors: it must be called again.
     async fn confirm_write(&self, user: UserId, grant: u64) -> Result<(), Error> {
-        if self.router.owns_session(user, grant) {
+        if self.env.router.owns_session(user, grant) {
             return self.confirm_grant(user, grant).await;
         }
-        if self.router.session_owner(user).is_some() {
+        if self.env.router.session_owner(user).is_some() {
             return self.reader.confirm_change(unannounced_change(user)).await.map(drop);
         }
-        let grant = self.router.session_grant(user);
+        let grant = self.env.router.session_grant(user);
         self.invalidate_cached_updates(user, true);
         self.reread([user]);
         self.confirm_grant(user, grant).await
@@ -114,8 +114,8 @@ impl Sessions {
 
     /// Succeeds if no other node can have loaded the session since `grant`, so that any later owner reads what has been written so far.
     pub(super) async fn confirm_grant(&self, user: UserId, grant: u64) -> Result<(), Error> {
-        let is_confirmed = self.reader.confirm_ownership(self.router.session_slot(user), Confirmation::Now).await?;
-        if is_confirmed && self.router.owns_session(user, grant) { Ok(()) } else { Err(Error::Unknown("the session has moved".into())) }
+        let is_confirmed = self.reader.confirm_ownership(self.env.router.session_slot(user), Confirmation::Now).await?;
+        if is_confirmed && self.env.router.owns_session(user, grant) { Ok(()) } else { Err(Error::Unknown("the session has moved".into())) }
     }
 
     /// The users' snapshots must have been invalidated. A passive session is not activated: the repair of a connection reads its rows.
@@ -128,14 +128,16 @@ impl Sessions {
         let mut remote: BTreeMap<NodeId, Vec<Topic>> = BTreeMap::new();
         for user in users {
             for attachment in self.presence.attachments(user) {
-                match self.peers.remote_connection(attachment.connection) {
+                match self.env.peers.remote_connection(attachment.connection) {
                     Some((node, _)) => remote.entry(node).or_default().push(Topic::Session(user)),
-                    None => self.peers.schedule_repair(user, self.router.session_slot(user)),
+                    None => self.env.peers.schedule_repair(user, self.env.router.session_slot(user)),
                 }
             }
         }
         for (node, topics) in remote {
-            topics.chunks(CHANGES_MAX).for_each(|topics| _ = self.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() }));
+            topics
+                .chunks(CHANGES_MAX)
+                .for_each(|topics| _ = self.env.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() }));
         }
     }
 }

@@ -94,7 +94,9 @@ impl SessionOwnership {
 
     /// Requests the slot's session snapshots, if another node handed the slot over.
     fn fetch_sessions(&self, ctx: &Arc<Sessions>, slot: SlotId, placement: Placement) {
-        let Some((previous_owner, grant)) = placement.from.filter(|(previous_owner, _)| *previous_owner != ctx.ring.node()) else { return };
+        let Some((previous_owner, grant)) = placement.from.filter(|(previous_owner, _)| *previous_owner != ctx.env.ring.node()) else {
+            return;
+        };
         let (done, receiver) = watch::channel(());
         self.handovers.lock().insert(slot, receiver);
         let generation = ctx.snapshots.generation();
@@ -102,7 +104,7 @@ impl SessionOwnership {
         tokio::spawn(async move {
             let _done = done;
             let request = PeerRequest::Sessions { slot, grant };
-            let response = tokio::time::timeout(HANDOVER_TIMEOUT, ctx.peers.rpc(previous_owner, &request)).await;
+            let response = tokio::time::timeout(HANDOVER_TIMEOUT, ctx.env.peers.rpc(previous_owner, &request)).await;
             if let Ok(Some(PeerResponse::Sessions { sessions, awaited_ms })) = response {
                 ctx.snapshots.put_handed_over(sessions, placement.grant, generation, Instant::now());
                 if let Some(awaited_ms) = awaited_ms {
@@ -116,17 +118,17 @@ impl SessionOwnership {
 impl Sessions {
     /// Initialises newly owned slots. Must be called before a local session is attached to or watched.
     pub fn init_ownership(self: &Arc<Self>) {
-        self.ownership.init_new_grants(&self.ring, |slots| {
-            let is_new_session = |user| slots.contains_key(&self.router.session_slot(user));
-            if self.peers.is_clustered() {
+        self.ownership.init_new_grants(&self.env.ring, |slots| {
+            let is_new_session = |user| slots.contains_key(&self.env.router.session_slot(user));
+            if self.env.peers.is_clustered() {
                 // No user is reported offline before having time to reattach. Watchers keep the last status meanwhile.
                 self.ownership.open_reconnect_windows(slots);
-                self.schedule_offline_check(self.config.offline_after);
+                self.schedule_offline_check(self.env.config.offline_after);
             }
             // Another node may have owned these sessions in between.
             self.presence.clear_snapshots(is_new_session);
             self.delivery.update_online_counts(
-                self.presence.acquire_sessions(is_new_session, |connection| self.peers.remote_connection(connection).is_none()),
+                self.presence.acquire_sessions(is_new_session, |connection| self.env.peers.remote_connection(connection).is_none()),
             );
             slots.iter().for_each(|(slot, placement)| self.ownership.fetch_sessions(self, *slot, *placement));
         });
@@ -134,17 +136,17 @@ impl Sessions {
 
     /// Whether a user without a known connection may still be online, because the session is remote or has only just moved here.
     pub fn may_reconnect(&self, user: UserId) -> bool {
-        self.router.session_owner(user).is_some() || self.ownership.may_reconnect(self.router.session_slot(user))
+        self.env.router.session_owner(user).is_some() || self.ownership.may_reconnect(self.env.router.session_slot(user))
     }
 
     /// Deducts the time that the previous owner had already waited for these users.
     fn shorten_reconnect_window(self: &Arc<Self>, slot: SlotId, grant: u64, elapsed: Duration) {
         if let Some(window) = self.ownership.reconnect_windows.lock().get_mut(&slot).filter(|window| window.grant == grant) {
             // Connected users still need time to be reattached.
-            let elapsed = elapsed.min(self.config.offline_after.saturating_sub(REATTACH_TIME));
+            let elapsed = elapsed.min(self.env.config.offline_after.saturating_sub(REATTACH_TIME));
             window.since = window.since.checked_sub(elapsed).unwrap_or(window.since);
             window.was_lost = true;
-            let remaining = self.config.offline_after.saturating_sub(window.since.elapsed());
+            let remaining = self.env.config.offline_after.saturating_sub(window.since.elapsed());
             self.schedule_offline_check(remaining);
         }
     }
@@ -153,9 +155,10 @@ impl Sessions {
         tokio::spawn(async move {
             tokio::time::sleep(after).await;
             let Some(ctx) = ctx.upgrade() else { return };
-            let expired = ctx.ownership.take_expired_windows(ctx.config.offline_after);
-            let is_expired =
-                |user| expired.get(&ctx.router.session_slot(user)).is_some_and(|window| window.grant == ctx.router.session_grant(user));
+            let expired = ctx.ownership.take_expired_windows(ctx.env.config.offline_after);
+            let is_expired = |user| {
+                expired.get(&ctx.env.router.session_slot(user)).is_some_and(|window| window.grant == ctx.env.router.session_grant(user))
+            };
             let absent: Vec<UserId> = ctx.presence.awaiting_status(is_expired).into_iter().collect();
             // Chunked, because each status change fans out to all its watchers.
             for users in absent.chunks(WATCH_BATCH_MAX) {
@@ -168,11 +171,11 @@ impl Sessions {
 
 /// Returns a slot's session snapshots to its new owner, after its active sessions have stopped.
 pub async fn serve_handover(ctx: &Sessions, slot: SlotId, grant: u64) -> PeerResponse {
-    if slot.0 >= ctx.ring.slots() {
+    if slot.0 >= ctx.env.ring.slots() {
         return PeerResponse::NotOwner;
     }
     let (sender, receiver) = oneshot::channel();
-    let _ = ctx.router.slot(slot).cast(SlotMessage::WaitUntilReleased { grant, answer: sender });
+    let _ = ctx.env.router.slot(slot).cast(SlotMessage::WaitUntilReleased { grant, answer: sender });
     let stopped = async {
         if let Ok(mut stopping) = receiver.await {
             while stopping.changed().await.is_ok() {}
@@ -183,7 +186,7 @@ pub async fn serve_handover(ctx: &Sessions, slot: SlotId, grant: u64) -> PeerRes
     }
     // Applying the new table does this too, but may not have happened yet.
     ctx.stage_for_handover(&[slot].into(), |_| grant);
-    let sessions = ctx.snapshots.take_for_handover(|user| ctx.router.session_slot(user) == slot, grant, FRAME_BYTES);
+    let sessions = ctx.snapshots.take_for_handover(|user| ctx.env.router.session_slot(user) == slot, grant, FRAME_BYTES);
     let awaited_ms = ctx.ownership.time_since_owner_lost(slot).map(|elapsed| elapsed.as_millis() as u64);
     PeerResponse::Sessions { sessions, awaited_ms }
 }

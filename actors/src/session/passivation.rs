@@ -20,7 +20,7 @@ impl Sessions {
     pub(crate) fn cache_while_connected(&self, user: UserId, grant: u64, generation: Option<CacheGeneration>, snapshot: &SessionSnapshot) {
         let is_cached = generation.is_some_and(|generation| self.presence.cache_snapshot(user, generation, snapshot));
         // Checked after caching, because a concurrent move or notification either is seen here or sees the cached snapshot.
-        if !is_cached || self.router.session_grant(user) != grant || self.snapshots.generation_for(user).is_none() {
+        if !is_cached || self.env.router.session_grant(user) != grant || self.snapshots.generation_for(user).is_none() {
             self.presence.take_snapshot(user);
         }
     }
@@ -41,13 +41,13 @@ impl Sessions {
     /// Returns the snapshot, for a connect that leaves the session passive.
     pub(crate) fn cached_snapshot(&self, user: UserId) -> Option<SessionSnapshot> {
         let held = self.presence.snapshot(user).map(|(generation, snapshot)| self.snapshots.drop_stale_updates(snapshot, generation));
-        held.or_else(|| self.snapshots.get(user, self.router.session_grant(user)))
+        held.or_else(|| self.snapshots.get(user, self.env.router.session_grant(user)))
     }
 
     /// Moves the snapshots of these slots' connected users into the session cache, where the new owner requests them by grant.
     pub(crate) fn stage_for_handover(&self, slots: &HashSet<SlotId>, grant: impl Fn(SlotId) -> u64) {
-        for (user, generation, snapshot) in self.presence.take_snapshots(|user| slots.contains(&self.router.session_slot(user))) {
-            self.snapshots.put(user, grant(self.router.session_slot(user)), Some(generation), &snapshot, Instant::now());
+        for (user, generation, snapshot) in self.presence.take_snapshots(|user| slots.contains(&self.env.router.session_slot(user))) {
+            self.snapshots.put(user, grant(self.env.router.session_slot(user)), Some(generation), &snapshot, Instant::now());
         }
     }
 }

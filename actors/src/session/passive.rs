@@ -44,11 +44,11 @@ impl Sessions {
 
     /// Returns the user's lock and the session's grant, if the session is local and nothing else uses its snapshot.
     fn lock_passive(self: &Arc<Self>, user: UserId) -> Option<(MutexGuard<'_, Readers>, u64)> {
-        let grant = self.router.session_grant(user);
+        let grant = self.env.router.session_grant(user);
         // Discards the snapshots of earlier grants.
         self.init_ownership();
         let readers = self.snapshots.readers.lock(user.as_bytes());
-        let is_free = !readers.contains_key(&user) && self.directory.is_passive(user) && self.router.owns_session(user, grant);
+        let is_free = !readers.contains_key(&user) && self.directory.is_passive(user) && self.env.router.owns_session(user, grant);
         is_free.then_some((readers, grant))
     }
 

@@ -13,7 +13,7 @@ const ROOM_BYTES: usize = 128;
 impl Sessions {
     /// Returns the user's rooms in ID order, wherever the session is.
     pub(crate) async fn rooms_of(&self, user: UserId) -> Result<Vec<SessionRoom>, ErrorCode> {
-        match self.router.session_owner(user) {
+        match self.env.router.session_owner(user) {
             None => self.session_rooms(user).await,
             Some(owner) => self.fetch_rooms(owner, user, &PeerRequest::Rooms { user }).await.ok_or(ErrorCode::Unavailable),
         }
@@ -22,11 +22,11 @@ impl Sessions {
     /// Sends a request whose response is the user's room list, and fetches the remaining parts. `None` unless all of them arrive.
     pub(crate) async fn fetch_rooms(&self, owner: NodeId, user: UserId, request: &PeerRequest) -> Option<Vec<SessionRoom>> {
         let mut earlier = Vec::new();
-        let mut response = self.peers.rpc(owner, request).await?;
+        let mut response = self.env.peers.rpc(owner, request).await?;
         while let PeerResponse::RoomsPart { rooms } = response {
             let after = rooms.last()?.room;
             earlier.extend(rooms);
-            response = self.peers.rpc(owner, &PeerRequest::RoomsAfter { user, after }).await?;
+            response = self.env.peers.rpc(owner, &PeerRequest::RoomsAfter { user, after }).await?;
         }
         let PeerResponse::Rooms { mut rooms } = response else { return None };
         rooms.splice(..0, earlier);

@@ -2,21 +2,19 @@
 
 use std::sync::Arc;
 
-use cluster::Ring;
 use schema::draft::Precondition;
 use schema::peer::{PeerMessage, ReadMarker, SessionRoom, UserChange};
 use schema::{ClientEvent, ConnectionId, ErrorCode, Event, RoomId, UserId};
 use tokio::sync::oneshot;
 
-use crate::config::Config;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::subscribers::Subscribers;
+use crate::env::NodeEnv;
 use crate::error::code_of;
 use crate::history::{Confirmation, Reader};
 use crate::journal::{SlotMessage, for_each_change};
 use crate::routing::directory::{Directory, SendOutcome};
-use crate::routing::{Peers, Router};
 use crate::session::core::Input;
 use crate::session::ownership::SessionOwnership;
 use crate::session::pending_response::PendingResponse;
@@ -25,13 +23,10 @@ use crate::telemetry::metrics::metrics;
 
 /// This node's sessions, active or cached. Each session actor holds one pointer to it.
 pub struct Sessions {
-    pub config: Arc<Config>,
-    pub ring: Arc<Ring>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
-    pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub directory: Directory<UserId, SessionMessage>,
     /// The snapshots of passive sessions.
@@ -52,7 +47,7 @@ impl Sessions {
     }
     /// Errors: `unavailable` if another node may own the session by now.
     pub async fn confirm_ownership(&self, user: UserId) -> Result<(), ErrorCode> {
-        match self.reader.confirm_ownership(self.router.session_slot(user), Confirmation::Recent).await.map_err(code_of)? {
+        match self.reader.confirm_ownership(self.env.router.session_slot(user), Confirmation::Recent).await.map_err(code_of)? {
             true => Ok(()),
             false => Err(ErrorCode::Unavailable),
         }
@@ -60,8 +55,8 @@ impl Sessions {
     /// Sends a read marker to the user's session, wherever it is. `again` marks a resend. Returns false if it could not be sent.
     pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, is_resend: bool) -> bool {
         let ReadMarker { seq, ordinal, delivered } = marker;
-        if let Some(owner) = self.router.session_owner(user) {
-            return self.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered });
+        if let Some(owner) = self.env.router.session_owner(user) {
+            return self.env.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered });
         }
         // A session that activates for this finds the marker already stored, and would not report it.
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
@@ -73,8 +68,8 @@ impl Sessions {
     /// Sends the markers of a room's new members, and retains them in case a session moves before it has saved its marker.
     pub(crate) fn send_join_markers(&self, room: RoomId, markers: &[(UserId, ReadMarker)]) {
         for &(user, marker) in markers {
-            if self.peers.is_clustered() {
-                self.peers.record_marker(user, room, marker);
+            if self.env.peers.is_clustered() {
+                self.env.peers.record_marker(user, room, marker);
             }
             self.send_marker(user, room, marker, true);
         }
@@ -87,11 +82,11 @@ impl Sessions {
     }
     /// Drops the message if the session is remote. The sender resends it to the owner once it has the new table.
     pub fn send_to_session(&self, user: UserId, message: SessionMessage) {
-        if self.router.session_owner(user).is_some() {
+        if self.env.router.session_owner(user).is_some() {
             return;
         }
         if self.directory.send(user, message) == SendOutcome::Wake {
-            let _ = self.router.slot(self.router.session_slot(user)).cast(SlotMessage::WakeSession(user));
+            let _ = self.env.router.slot(self.env.router.session_slot(user)).cast(SlotMessage::WakeSession(user));
         }
     }
     /// Passes an event from a local or remote connection to a local session.
@@ -109,7 +104,7 @@ impl Sessions {
                 let pending_response =
                     input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
                 let pending_response = pending_response
-                    .map(|pending_response| pending_response.with_precondition(precondition).listed(&self.peers, self.ring.node()));
+                    .map(|pending_response| pending_response.with_precondition(precondition).listed(&self.env.peers, self.env.ring.node()));
                 self.send_to_session(user, SessionMessage::ClientInput { input, pending_response });
             }
             None => metrics().unknown_peer_messages.increment(1),
@@ -131,9 +126,9 @@ impl Sessions {
     }
     /// Sends a room's notification to the user's session owner.
     pub(crate) fn notify(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, change: UserChange) {
-        match self.router.session_owner(user) {
+        match self.env.router.session_owner(user) {
             None => self.handle_notification(user, room, seq, change),
-            Some(owner) => _ = self.peers.send(owner, &PeerMessage::Changed { user, room, seq, change }),
+            Some(owner) => _ = self.env.peers.send(owner, &PeerMessage::Changed { user, room, seq, change }),
         }
     }
     /// Handles a room's notification for a user whose session is local.
@@ -151,7 +146,7 @@ impl Sessions {
         let is_mention = matches!(input, Input::Mentioned { .. });
         // A user who just disconnected may be on a briefly unreachable node, and one whose session just moved may yet reattach.
         let may_reconnect =
-            || self.presence.disconnected_since(user).is_some() || self.ownership.may_reconnect(self.router.session_slot(user));
+            || self.presence.disconnected_since(user).is_some() || self.ownership.may_reconnect(self.env.router.session_slot(user));
         let should_activate = is_mention && may_reconnect();
         if !self.presence.is_attached(user) && !should_activate {
             self.invalidate_cached_updates(user, is_mention);

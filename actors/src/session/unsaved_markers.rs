@@ -71,9 +71,9 @@ impl Sessions {
 
     /// Makes one attempt to store the markers of a slot's sessions, or of all. Returns whether it succeeded.
     pub(crate) async fn save_markers(self: Arc<Self>, slot: Option<SlotId>) -> bool {
-        let is_selected = |(user, _)| slot.is_none_or(|slot| self.router.session_slot(user) == slot);
+        let is_selected = |(user, _)| slot.is_none_or(|slot| self.env.router.session_slot(user) == slot);
         let is_saved =
-            self.background_saves.markers.save(&*self.reader.records, is_selected, |stored| self.confirm_late_markers(stored)).await;
+            self.background_saves.markers.save(&*self.env.records, is_selected, |stored| self.confirm_late_markers(stored)).await;
         if slot.is_none() {
             metrics().sessions_unsaved.set(if is_saved { 0.0 } else { self.background_saves.markers.count_partitions() as f64 });
         }
@@ -87,11 +87,11 @@ impl Sessions {
 
     /// Another owner may have loaded a session without these markers. Returns false if too many confirmations are pending.
     fn confirm_late_markers(self: &Arc<Self>, stored: &[((UserId, RoomId), UnsavedMarker)]) -> bool {
-        if !self.peers.is_clustered() {
+        if !self.env.peers.is_clustered() {
             return true;
         }
         let now = Instant::now();
-        let is_late = |user, unsaved: &UnsavedMarker| now >= unsaved.since + OVERDUE || !self.router.owns_session(user, unsaved.grant);
+        let is_late = |user, unsaved: &UnsavedMarker| now >= unsaved.since + OVERDUE || !self.env.router.owns_session(user, unsaved.grant);
         let late = stored.iter().filter(|((user, _), unsaved)| is_late(*user, unsaved));
         let mut sessions: Vec<(UserId, u64)> = late.map(|((user, _), unsaved)| (*user, unsaved.grant)).collect();
         sessions.dedup();

@@ -3,30 +3,25 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use cluster::Ring;
 use parking_lot::Mutex;
 use schema::SlotId;
 use store::Journal;
 use tokio::sync::Notify;
 
-use crate::config::Config;
 use crate::delivery::subscribers::Subscribers;
+use crate::env::NodeEnv;
 use crate::history::Reader;
 use crate::room::Rooms;
-use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 use crate::telemetry::hot::HotRooms;
 
 /// Shared by all slot actors of a node.
 pub struct SlotContext {
-    pub config: Arc<Config>,
-    pub ring: Arc<Ring>,
-    pub peers: Arc<Peers>,
+    pub env: Arc<NodeEnv>,
     pub journal: Arc<dyn Journal>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub hot: Arc<Mutex<HotRooms>>,
-    pub router: Arc<Router>,
     pub sessions: Arc<Sessions>,
     pub rooms: Arc<Rooms>,
     /// Counts this process's takeovers, by slot number, so that no two activations share an epoch.

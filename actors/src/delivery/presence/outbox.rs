@@ -100,5 +100,5 @@ pub(crate) async fn run(ctx: Weak<Delivery>) {
 }
 
 fn send(ctx: &Delivery) -> bool {
-    ctx.presence.send_statuses(|batches| batches.send(&ctx.peers))
+    ctx.presence.send_statuses(|batches| batches.send(&ctx.env.peers))
 }

@@ -220,7 +220,7 @@ impl Delivery {
     pub(crate) fn watch(self: &Arc<Self>, mut users: Vec<UserId>) {
         let later = users.split_off(users.len().min(WATCH_BATCH_MAX));
         for (owner, users) in self.group_by_session_owner(users) {
-            self.peers.send(owner, &PeerMessage::Watch { users });
+            self.env.peers.send(owner, &PeerMessage::Watch { users });
         }
         if later.is_empty() {
             return;
@@ -236,12 +236,12 @@ impl Delivery {
         for (owner, users) in self.group_by_session_owner(users) {
             self.presence.clear_remote_statuses(&users);
             let message = PeerMessage::Unwatch { users };
-            self.peers.send(owner, &message);
+            self.env.peers.send(owner, &message);
             // A new watch may have been sent just before this unwatch, so it is sent again.
             let PeerMessage::Unwatch { users } = message else { unreachable!("the message was built as `Unwatch` above") };
             let users = self.presence.still_watched(&users);
             if !users.is_empty() {
-                self.peers.send(owner, &PeerMessage::Watch { users });
+                self.env.peers.send(owner, &PeerMessage::Watch { users });
             }
         }
     }
@@ -249,7 +249,7 @@ impl Delivery {
     fn group_by_session_owner(&self, users: Vec<UserId>) -> BTreeMap<NodeId, Vec<UserId>> {
         let mut owners: BTreeMap<NodeId, Vec<UserId>> = BTreeMap::new();
         for user in users {
-            if let Some(owner) = self.router.session_owner(user) {
+            if let Some(owner) = self.env.router.session_owner(user) {
                 owners.entry(owner).or_default().push(user);
             }
         }

@@ -209,9 +209,9 @@ impl Relay {
             }
             last_tick = ticks.tick().await;
             let Some(delivery) = ctx.upgrade() else { return };
-            let table = delivery.ring.version();
+            let table = delivery.env.ring.version();
             let is_local = |room| delivery.reader.owner(room).is_none();
-            let events = self.tick(delivery.router.elapsed_ms(), table, &is_local);
+            let events = self.tick(delivery.env.router.elapsed_ms(), table, &is_local);
             let mut batches = MessageBatches::default();
             let mut others = Vec::new();
             self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers, &mut batches));
@@ -220,7 +220,7 @@ impl Relay {
                     ServerEvent::Online(online) => match delivery.reader.owner(room) {
                         None => queue.push(room),
                         // The count may have been taken while this node owned the room, and then includes other nodes' users.
-                        Some(_) if delivery.ring.version() != table => self.schedule_count(room),
+                        Some(_) if delivery.env.ring.version() != table => self.schedule_count(room),
                         // A share is only valid for the current routing table, so it is not delayed.
                         Some(owner) => batches.add(owner, PeerMessage::Online { room, count: online.count }),
                     },
@@ -230,7 +230,7 @@ impl Relay {
             for (room, count) in self.take_counts(&mut queue, delivery.subscribers.headroom(), &is_local) {
                 self.broadcast_online(&delivery, room, count, &mut batches);
             }
-            batches.send(&delivery.peers);
+            batches.send(&delivery.env.peers);
             delivery.subscribers.tick();
             drop(delivery);
             pacing::spread(others, |(room, event)| {
@@ -240,7 +240,7 @@ impl Relay {
             })
             .await;
             // These events have waited for the tick already.
-            ctx.upgrade().inspect(|delivery| delivery.peers.send_all_batches());
+            ctx.upgrade().inspect(|delivery| delivery.env.peers.send_all_batches());
         }
     }
 
@@ -284,7 +284,7 @@ impl Relay {
     fn send_viewers(&self, ctx: &Delivery, table: u64, Viewers { room, count }: Viewers, batches: &mut MessageBatches) {
         match ctx.reader.owner(room) {
             // The count is a total or a share, depending on who owned the room when it was taken.
-            _ if ctx.ring.version() != table => self.change(room).viewers.schedule(room),
+            _ if ctx.env.ring.version() != table => self.change(room).viewers.schedule(room),
             None => ctx.subscribers.broadcast_count(room, ServerEvent::Viewers(Viewers { room, count }), batches),
             Some(owner) => batches.add(owner, PeerMessage::Viewers { room, count }),
         }

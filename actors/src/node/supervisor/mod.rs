@@ -26,10 +26,10 @@ impl Actor for Supervisor {
 
     async fn pre_start(&self, myself: ActorRef<()>, services: Arc<Services>) -> Result<State, ActorProcessingErr> {
         let mut state = State { services, slots: HashMap::new() };
-        for slot in (0..state.services.config.slots).map(SlotId) {
+        for slot in (0..state.services.env.config.slots).map(SlotId) {
             let actor = Actor::spawn_linked(None, SlotActor, (state.services.slot_context.clone(), slot), myself.get_cell()).await?.0;
             state.slots.insert(actor.get_id(), slot);
-            state.services.router.slots.write().push(actor);
+            state.services.env.router.slots.write().push(actor);
         }
         Ok(state)
     }
@@ -58,9 +58,9 @@ impl State {
         let Some(slot) = self.slots.remove(&cell.get_id()) else { return Ok(()) };
         let actor = Actor::spawn_linked(None, SlotActor, (self.services.slot_context.clone(), slot), myself.get_cell()).await?.0;
         self.slots.insert(actor.get_id(), slot);
-        self.services.router.slots.write()[usize::from(slot.0)] = actor;
+        self.services.env.router.slots.write()[usize::from(slot.0)] = actor;
         self.services.rooms.directory.remove_where(|room| self.services.reader.slot(*room) == slot);
-        self.services.sessions.directory.remove_where(|user| self.services.router.session_slot(*user) == slot);
+        self.services.sessions.directory.remove_where(|user| self.services.env.router.session_slot(*user) == slot);
         Ok(())
     }
 }

@@ -96,7 +96,7 @@ async fn failed_slot_restarts_with_its_rooms() {
     let slot = node.services.reader.slot(room);
     // An unexpected append result fails an assertion in the slot.
     let input = Box::new(Input::Appended(Ok(Appended::Applied)));
-    node.services.router.slot(slot).cast(SlotMessage::Step { activation: 1, input }).unwrap();
+    node.services.env.router.slot(slot).cast(SlotMessage::Step { activation: 1, input }).unwrap();
     assert_eq!(execute(&node, header(room, 1), post("still here")).await.unwrap().seq, 2);
 }
 
@@ -104,7 +104,7 @@ async fn failed_slot_restarts_with_its_rooms() {
 async fn stale_restart_timer_does_not_drop_a_restarted_slots_rooms() {
     let node = node(&SimStore::default()).await;
     let room = create_group(&node).await;
-    node.services.router.slot(node.services.reader.slot(room)).cast(SlotMessage::Restart { activation: 0 }).unwrap();
+    node.services.env.router.slot(node.services.reader.slot(room)).cast(SlotMessage::Restart { activation: 0 }).unwrap();
     assert_eq!(execute(&node, header(room, 1), post("answered")).await.unwrap().seq, 2);
 }
 
@@ -114,20 +114,20 @@ async fn waiters_are_released_when_a_slot_moves_during_takeover() {
     let node = node(&store).await;
     let (slot, wait_until_serving) = (SlotId(0), || {
         let (sender, receiver) = oneshot::channel();
-        node.services.router.slot(SlotId(0)).cast(SlotMessage::WaitUntilServing(sender)).unwrap();
+        node.services.env.router.slot(SlotId(0)).cast(SlotMessage::WaitUntilServing(sender)).unwrap();
         receiver
     });
     store.stall_reads(true);
-    node.services.router.slot(slot).cast(SlotMessage::Restart { activation: 1 }).unwrap();
+    node.services.env.router.slot(slot).cast(SlotMessage::Restart { activation: 1 }).unwrap();
     while node.services.slot_context.activations[0].load(Ordering::Relaxed) < 2 {
         tokio::task::yield_now().await;
     }
     let mut first_wait = wait_until_serving();
-    let mut table = (*node.services.ring.table()).clone();
+    let mut table = (*node.services.env.ring.table()).clone();
     (table.version, table.slots[0].owner) = (table.version + 1, NodeId(2));
-    assert!(node.services.ring.update(table));
+    assert!(node.services.env.ring.update(table));
     // The slot notices the new table in its next step, before it is notified.
-    node.services.router.slot(slot).cast(SlotMessage::Restart { activation: 2 }).unwrap();
+    node.services.env.router.slot(slot).cast(SlotMessage::Restart { activation: 2 }).unwrap();
     assert_eq!(wait_until_serving().await, Ok(Ok(())));
     assert_eq!(first_wait.try_recv(), Err(oneshot::error::TryRecvError::Closed));
 }
@@ -147,7 +147,7 @@ async fn events_submitted_by_a_failed_room_are_not_journaled() {
     let created = node.export(room, 0, 1).await.unwrap().events.remove(0);
     let events = vec![Arc::new(Event { seq: 2, cmid: Cmid(Uuid::now_v7()), body: EventBody::Erased, ..created })];
     let (slot, from) = (node.services.reader.slot(room), failed.unwrap());
-    node.services.router.slot(slot).cast(SlotMessage::Submit { activation: 1, from, room, events }).unwrap();
+    node.services.env.router.slot(slot).cast(SlotMessage::Submit { activation: 1, from, room, events }).unwrap();
     assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
     assert_eq!(node.head(room).await.unwrap(), 2);
 }
@@ -156,12 +156,12 @@ async fn events_submitted_by_a_failed_room_are_not_journaled() {
 async fn events_submitted_directly_to_a_later_activation_are_not_journaled() {
     let node = node(&SimStore::default()).await;
     let room = create_group(&node).await;
-    let (slot, mut table) = (node.services.reader.slot(room), (*node.services.ring.table()).clone());
+    let (slot, mut table) = (node.services.reader.slot(room), (*node.services.env.ring.table()).clone());
     table.version += 1;
     table.slots[usize::from(slot.0)].grant += 1;
-    assert!(node.services.ring.update(table));
+    assert!(node.services.env.ring.update(table));
     // The slot runs first and starts its next activation. The room handles the request before it learns of that.
-    node.services.router.slot(slot).cast(SlotMessage::PlacementChanged { previous_owner: node.services.ring.node() }).unwrap();
+    node.services.env.router.slot(slot).cast(SlotMessage::PlacementChanged { previous_owner: node.services.env.ring.node() }).unwrap();
     let lost = submit(&node, header(room, 1), post("of an activation that has ended"));
     assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
     assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
@@ -243,7 +243,7 @@ async fn committed_event_is_broadcast_although_its_room_failed() {
     // The append commits, but the slot's notification is queued behind the message that fails the room.
     store.with(|core| core.release(ticket));
     let input = Box::new(Input::Appended(Ok(Appended::Applied)));
-    node.services.router.slot(node.services.reader.slot(room)).cast(SlotMessage::Step { activation: 1, input }).unwrap();
+    node.services.env.router.slot(node.services.reader.slot(room)).cast(SlotMessage::Step { activation: 1, input }).unwrap();
     break_room();
     assert!(unanswered.await.unwrap().unwrap_err().code.is_temporary());
     assert_eq!(execute(&node, header(room, 2), post("next")).await.unwrap().seq, 3);

@@ -30,7 +30,7 @@ impl State {
         let bytes = self.core.in_flight_bytes();
         let events = self.core.in_flight();
         events.iter().for_each(|event| ctx.subscribers.tracer.record_event(event, || Step::Appending { events: events.len() as u32 }));
-        match reserved.or_else(|| ctx.reader.tail_budget().try_reserve(bytes, ctx.config.node_tail_bytes_max)) {
+        match reserved.or_else(|| ctx.reader.tail_budget().try_reserve(bytes, ctx.env.config.node_tail_bytes_max)) {
             Some(reserved) if delay_ms == 0 => start_append(ctx, shared, activation, append, reserved),
             reserved => {
                 let ctx = ctx.clone();
@@ -113,7 +113,7 @@ fn start_append(ctx: &Arc<SlotContext>, shared: Weak<SharedState>, activation: u
 
 async fn reserve(ctx: &SlotContext, bytes: usize) -> Reservation {
     ctx.projector_wakeup.notify_one();
-    ctx.reader.tail_budget().reserve(bytes, ctx.config.node_tail_bytes_max).await
+    ctx.reader.tail_budget().reserve(bytes, ctx.env.config.node_tail_bytes_max).await
 }
 
 /// Visits each room's events, in order. A block of one room, the most common case, needs no allocation.

@@ -116,7 +116,7 @@ impl State {
     /// Only the slot's actor can activate a room.
     fn wake_if_pending(&mut self, room: RoomId) {
         if self.pending_rooms.remove(&room) {
-            let _ = self.ctx.router.slot(self.slot).cast(SlotMessage::WakeRoom(room));
+            let _ = self.ctx.env.router.slot(self.slot).cast(SlotMessage::WakeRoom(room));
         }
     }
 }

@@ -68,7 +68,7 @@ impl Actor for SlotActor {
     type Arguments = (Arc<SlotContext>, SlotId);
 
     async fn pre_start(&self, myself: ActorRef<SlotMessage>, (ctx, slot): Self::Arguments) -> Result<Self::State, ActorProcessingErr> {
-        let limits = TailLimits { tail_events_max: ctx.config.tail_events_max, tail_bytes_max: ctx.config.tail_bytes_max };
+        let limits = TailLimits { tail_events_max: ctx.env.config.tail_events_max, tail_bytes_max: ctx.env.config.tail_bytes_max };
         let _ = myself.cast(SlotMessage::Restart { activation: 0 });
         let hot = ctx.hot.lock().share();
         Ok(SharedState::new(myself, |shared| State {

@@ -83,7 +83,7 @@ impl State {
     /// Returns when the table's owner or grant for the slot differs from this activation's.
     async fn wait_until_replaced(&self) {
         loop {
-            let table = self.ctx.ring.changed();
+            let table = self.ctx.env.ring.changed();
             if self.grant != self.granted() {
                 return;
             }

@@ -20,7 +20,8 @@ use crate::telemetry::metrics::metrics;
 impl State {
     /// Starts a takeover with a new epoch under `grant`. Without one, releases the slot.
     pub(super) async fn take_over_or_release(&mut self, myself: &ActorRef<SlotMessage>, grant: Option<u64>) {
-        let limits = TailLimits { tail_events_max: self.ctx.config.tail_events_max, tail_bytes_max: self.ctx.config.tail_bytes_max };
+        let limits =
+            TailLimits { tail_events_max: self.ctx.env.config.tail_events_max, tail_bytes_max: self.ctx.env.config.tail_bytes_max };
         // A new activation number makes the previous activation's pending results stale.
         let activation = self.ctx.next_activation(self.slot);
         debug_assert!(activation > self.activation, "an epoch belongs to one activation");
@@ -43,8 +44,8 @@ impl State {
 
     /// The grant under which the current table assigns the slot to this node.
     pub(super) fn granted(&self) -> Option<u64> {
-        let placement = self.ctx.ring.placement(self.slot);
-        (placement.owner == self.ctx.ring.node()).then_some(placement.grant)
+        let placement = self.ctx.env.ring.placement(self.slot);
+        (placement.owner == self.ctx.env.ring.node()).then_some(placement.grant)
     }
 
     /// The epoch of this activation. `None` if another node owns the slot.
@@ -62,7 +63,7 @@ impl State {
         if grant.is_some() {
             self.stop_rooms();
         }
-        self.previous_owner = Some(previous_owner).filter(|previous| grant.is_some() && *previous != self.ctx.ring.node());
+        self.previous_owner = Some(previous_owner).filter(|previous| grant.is_some() && *previous != self.ctx.env.ring.node());
         self.take_over_or_release(myself, grant).await;
     }
 
@@ -81,7 +82,7 @@ impl State {
         for (_, user) in std::mem::take(&mut self.sessions_by_actor) {
             ctx.sessions.directory.send_if_active(user, SessionMessage::Leave(stopping.clone()));
         }
-        let dropped = ctx.sessions.directory.remove_where(|user| ctx.router.session_slot(*user) == self.slot);
+        let dropped = ctx.sessions.directory.remove_where(|user| ctx.env.router.session_slot(*user) == self.slot);
         dropped.into_iter().for_each(|user| ctx.sessions.invalidate_cached_updates(user, true));
     }
 
@@ -101,7 +102,7 @@ impl State {
     /// Stops the rooms when an activation ends. A cluster node reroutes their requests, unless the store is read-only. Otherwise the
     /// requests are rejected with `refusal`.
     fn stop_rooms(&mut self) {
-        if self.ctx.peers.is_clustered() && self.refusal == ErrorCode::Unavailable {
+        if self.ctx.env.peers.is_clustered() && self.refusal == ErrorCode::Unavailable {
             return self.reroute_rooms();
         }
         for (room, cell) in std::mem::take(&mut self.rooms) {
@@ -193,7 +194,7 @@ impl State {
                 self.close_tail();
                 tracing::warn!(slot = self.slot.0, epoch, "slot was fenced by a higher epoch");
                 // Either a newer table is about to arrive, or the cluster must be asked for a grant above this epoch.
-                self.ctx.ring.outgrown.report(self.slot, epoch);
+                self.ctx.env.ring.outgrown.report(self.slot, epoch);
                 BACKOFF_MS.max
             }
             Stop::Internal(error) => {
