@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { decryptFile, encryptFile } from '@hubbub/sdk/e2ee';
 import { afterAll, expect, test } from 'vitest';
-import { CONVERTED, converted, decoded, hasLocation } from '../src/converted';
+import { CONVERTED, decoded, hasLocation, withLocation } from '../src/converted';
 import { EXIF, generate, gif, heic, LOCATION, PDF, phonePhoto, png, siren, webp } from '../src/media';
 import { runTool } from '../src/tools';
 
@@ -89,7 +89,7 @@ test.each(['mp3', 'flac', 'ogg', 'opus', 'oga', 'spx'])('%s loses its location t
 });
 
 test.each(CONVERTED)('%s loses the location in its %s', async (extension, place) => {
-  const original = converted(extension, place, saved);
+  const original = withLocation(extension, place, saved);
   const output = await received(original);
   expect([hasLocation(saved(original), place), hasLocation(saved(output), place)]).toEqual([true, false]);
   expect(decoded(saved(output))).toBe(decoded(saved(original)));

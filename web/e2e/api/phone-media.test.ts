@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api } from '../src/api';
 import { eventually } from '../src/browser';
-import { CONVERTED, converted, decoded, hasLocation } from '../src/converted';
+import { CONVERTED, decoded, hasLocation, withLocation } from '../src/converted';
 import { FolderClient } from '../src/folder';
 import { generate, heic, LOCATION, phonePhoto } from '../src/media';
 import { HubbubNode } from '../src/node';
@@ -97,7 +97,7 @@ test.each(['webm', 'mkv', 'ogv', 'mp3', 'flac', 'ogg', 'oga', 'opus'])(
 );
 
 test.each(CONVERTED)('%s loses the location in its %s', async (extension, place) => {
-  const original = converted(extension, place, saved);
+  const original = withLocation(extension, place, saved);
   const shared = await withoutTools.download((await withoutTools.upload(withoutTools.room, extension, original)).url);
   expect([hasLocation(saved(original), place), hasLocation(saved(shared), place)]).toEqual([true, false]);
   expect(decoded(saved(shared))).toBe(decoded(saved(original)));

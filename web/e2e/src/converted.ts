@@ -17,7 +17,7 @@ export const CONVERTED: [extension: string, place: Place][] = [
 ];
 
 /** `save` writes a temporary file and returns its path. */
-export function converted(extension: string, place: Place, save: (content: Buffer) => string): Buffer {
+export function withLocation(extension: string, place: Place, save: (content: Buffer) => string): Buffer {
   const sound = 'sine=duration=0.2';
   if (place === 'tags') return generate(extension, `${sound} -metadata location=${LOCATION}`);
   const [type, image] = place === 'PNG cover' ? ['image/png', png(12, 24)] : ['image/jpeg', phonePhoto('16x16')];
