@@ -117,9 +117,12 @@ test('erasure removes reactions with events that a returning client can apply, a
   await api.ask('PATCH', `/v1/rooms/${channel}`, ben, { name: 'old', workspace, archived: true });
 
   await untilErased(node.url, await deleteAccount(node.url, leaver));
-  const { events } = await api.ask<Page>('GET', `/v1/rooms/${channel}/messages?after=${seq}`, ben);
-  const removals = events.filter(({ user, cmid }) => user === leaver.id && cmid.startsWith('65726173-6564'));
-  expect(removals.map(({ body }) => body)).toEqual([{ react: { target: seq, emoji: '👍', on: false } }, 'erased']);
+  const removals = async (): Promise<unknown[]> => {
+    const { events } = await api.ask<Page>('GET', `/v1/rooms/${channel}/messages?after=${seq}`, ben);
+    return events.filter(({ user, cmid }) => user === leaver.id && cmid.startsWith('65726173-6564')).map(({ body }) => body);
+  };
+  // A removal keeps its text until it is projected.
+  await expect.poll(removals, PATIENT).toEqual([{ react: { target: seq, emoji: '👍', on: false } }, 'erased']);
 });
 
 test('requests without the right or the password change nothing', async () => {
