@@ -114,7 +114,7 @@ async fn the_socket_of_an_expired_login_can_be_signed_out_and_ends_with_its_row(
     let host = Host::new(server.node.node.clone());
     for Identity { user, login, .. } in [phone.identity, tablet.identity] {
         let (login, _) = host.records().fetch::<Login>(Login::key_of(user, login)).await.unwrap().unwrap();
-        host.records().store(&Login { expires_at: now_ms() - Login::KEPT_MS - 1_000, ..login }, Expect::Any).await.unwrap();
+        host.records().store(&Login { expires_at: now_ms() - Login::RETAINED_MS - 1_000, ..login }, Expect::Any).await.unwrap();
     }
     assert_eq!(server.node.auth.devices(phone.identity).await.unwrap().inactive.len(), 2);
     server.node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
