@@ -6,9 +6,6 @@ use std::time::Duration;
 use schema::InstallationId;
 use store::ephemeral::Cache;
 
-/// Default size of the history page cache.
-pub(crate) const PAGES_BYTES_MAX: usize = 32 << 20;
-
 #[derive(Clone, Debug)]
 pub struct Config {
     pub installation: InstallationId,
@@ -64,7 +61,7 @@ impl Default for Config {
             tail_events_max: 8_192,
             tail_bytes_max: 8 << 20,
             node_tail_bytes_max: 256 << 20,
-            pages_bytes_max: PAGES_BYTES_MAX,
+            pages_bytes_max: 32 << 20,
             unread_scan_events: 200_000,
             cache: None,
             projection_interval: (Duration::from_millis(50), Duration::from_secs(1)),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ::cluster::link::LinkHandler;
 use actors::Node;
-use actors::peer::Peers;
+use actors::routing::Peers;
 use actors::worker_queue::WorkerQueue;
 use features::engagement::Engagement;
 use features::moderation::Moderation;

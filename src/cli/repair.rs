@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::history::project::{RepairReport, ResumeOptions, ResumeWork, Resumed, Resumption};
 use actors::node::{RepairRequest, RepairStatus};
+use actors::recovery::{RepairReport, ResumeOptions, ResumeWork, Resumed, Resumption};
 use anyhow::{Context, bail, ensure};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use schema::RoomId;

@@ -68,7 +68,7 @@ async fn a_post_in_a_room_of_two_stays_within_its_allocation_limit() {
         let before = allocations();
         after = receive(&mut author, cmid).await;
         assert_eq!(receive(&mut member, cmid).await, after);
-        server.node.node.reader().commits().drain();
+        server.node.node.tails().commits.drain();
         counts.push(allocations() - before);
     }
     counts.sort_unstable();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use actors::peer::Peers;
+use actors::routing::Peers;
 use actors::{ClusterContext, Node};
 use cluster::link::{Lane, LinkHandler, SenderInfo};
 use cluster::{NodeId, Ring, Table};
@@ -32,7 +32,7 @@ pub(super) const DEADLINE: Duration = Duration::from_secs(60);
 pub(super) async fn auth_in_the_past(node: &Node, behind_ms: &Arc<AtomicU64>) -> Auth {
     let behind_ms = behind_ms.clone();
     let clock = move || now_ms() - behind_ms.load(Ordering::SeqCst);
-    Auth::open_at(node.reader().records.clone(), Config::default(), Arc::new(clock)).await.unwrap()
+    Auth::open_at(node.env().records.clone(), Config::default(), Arc::new(clock)).await.unwrap()
 }
 
 /// An `Auth` of the node that last loaded the revocations this long ago.

@@ -96,7 +96,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
         return Err(Refusal::new(0, ErrorCode::Unavailable));
     }
     let mut session_rooms = attach(ctx, user, Attachment { connection, login }).await.map_err(|code| Refusal::new(0, code))?;
-    let excess = excess_rooms(&ctx.reader, user, &session_rooms).await?;
+    let excess = excess_rooms(ctx, user, &session_rooms).await?;
     let slots = UnavailableSlots::default();
     let (verified, unverified) = unlisted(ctx, &slots, user, &session_rooms, &resume).await.map_err(refusal)?;
     unverified.iter().for_each(|room| ctx.subscribers.deferred.lock().reserve(connection, *room));

@@ -30,7 +30,7 @@ impl Reader {
 
     pub async fn is_deleted(&self, room: RoomId) -> Result<bool, Error> {
         let is_in_tail = self.tail_outline(room).await?.iter().any(|event| matches!(event.body, EventBody::RoomDeleted { .. }));
-        Ok(is_in_tail || self.records.get(RoomTombstone::key_of(room)).await?.is_some())
+        Ok(is_in_tail || self.env.records.get(RoomTombstone::key_of(room)).await?.is_some())
     }
 
     /// The author of the room's current settings.
@@ -44,7 +44,7 @@ impl Reader {
         if let Some(event) = tail.iter().rfind(|event| matches!(event.body, EventBody::Created { .. } | EventBody::Settings(_))) {
             return Ok(Some((event.user, event.cmid)));
         }
-        let Some(row) = self.records.get(SettingsRow::key_of(room)).await? else { return Ok(None) };
+        let Some(row) = self.env.records.get(SettingsRow::key_of(room)).await? else { return Ok(None) };
         Ok(self.events(room, row.stamp, row.stamp).await?.first().map(|event| (event.user, event.cmid)))
     }
 }

@@ -72,7 +72,7 @@ impl Reader {
     /// The result is empty if a remote owner does not answer.
     async fn activity_at(&self, owner: Option<NodeId>, rooms: Vec<RoomId>) -> Result<Vec<Option<Activity>>, Error> {
         let Some(owner) = owner else { return self.local_activity(&rooms).await };
-        match self.peers.rpc(owner, &PeerRequest::Activity { rooms }).await {
+        match self.env.peers.rpc(owner, &PeerRequest::Activity { rooms }).await {
             Some(PeerResponse::Activity { rooms }) => Ok(rooms),
             _ => Ok(Vec::new()),
         }
@@ -84,8 +84,8 @@ impl Reader {
         let mut to_load = Vec::new();
         for (index, room) in rooms.iter().copied().enumerate() {
             let slot = self.slot(room);
-            let grant = self.ring.placement(slot).grant;
-            let (head, generation) = self.slot_tail(slot).head(room, grant);
+            let grant = self.env.ring.placement(slot).grant;
+            let (head, generation) = self.tails.slot(slot).head(room, grant);
             let mut activity = self.activity.0.get(&room).filter(|(cached_head, ..)| Some(*cached_head) == head);
             if activity.is_none()
                 && let Some(tail) = self.local_excerpt(room, &super::owner::NO_MESSAGES)
@@ -101,11 +101,11 @@ impl Reader {
         for batch in to_load.chunks(ROOMS_PER_STORE_CALL) {
             let ranges: Vec<Range> = batch.iter().map(|(_, room, slot, ..)| Range::one(RoomHead::key_of(*slot, *room))).collect();
             // Rooms that are left out here are read one by one, so that an unreadable head affects no other.
-            let stored = empty_if_damaged(self.records.scan_all(ranges).await)?;
+            let stored = empty_if_damaged(self.env.records.scan_all(ranges).await)?;
             for ((index, room, slot, grant, generation), rows) in batch.iter().copied().zip(stored) {
                 let Ok(row) = rows.first().map(decode::<StoredRoomHead>).transpose() else { continue };
                 let activity = row.map_or((0, 0, 0), stored_activity);
-                self.slot_tail(slot).cache_head(grant, generation, (room, activity.0));
+                self.tails.slot(slot).cache_head(grant, generation, (room, activity.0));
                 self.activity.0.insert(room, activity);
                 found[index] = Some(activity);
             }

@@ -40,7 +40,7 @@ impl Reader {
             let bucket_end = (HistoryRow::bucket(first) + 1) * limits::HISTORY_BUCKET;
             let last = targets.range(first..=bucket_end).next_back().map_or(first, |last| *last);
             let range = Range::all(Annotation::partition(room, first), ROWS_PAGE).from(from).to((last + 1).to_be_bytes().to_vec());
-            let rows = self.records.scan(range).await?;
+            let rows = self.env.records.scan(range).await?;
             let mut reached = first;
             for row in &rows {
                 let Annotation(event) = decode(row)?;
@@ -82,7 +82,7 @@ impl Reader {
                 .from(next.to_be_bytes().to_vec())
                 .to((end + 1).to_be_bytes().to_vec());
             loop {
-                let rows = self.records.scan(range.clone()).await?;
+                let rows = self.env.records.scan(range.clone()).await?;
                 for row in &rows {
                     let Annotation(event) = decode(row)?;
                     if last.len() < annotations_max || !matches!(event.body, EventBody::React { .. }) {

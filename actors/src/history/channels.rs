@@ -35,7 +35,7 @@ impl Reader {
         while entries.len() < limit {
             let sort = from.map(|room| [room.as_bytes().as_slice(), &[0]].concat()).unwrap_or_default();
             let range = Range::all(Channel::key_of(workspace, RoomId::default()), limit).from(sort);
-            let rows = self.records.list::<Channel>(range).await?;
+            let rows = self.env.records.list::<Channel>(range).await?;
             let is_last_page = rows.len() < limit;
             from = rows.last().map(|(row, _)| row.room);
             for (Channel { room, settings, .. }, _) in rows {

@@ -4,11 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quick_cache::sync::Cache;
+use schema::limits::HISTORY_BUCKET;
+use schema::record::HistoryRow;
 use schema::{Event, RoomId};
+use store::records::decode;
 use store::{Error, Range, Records, Row};
 use tokio::time::Instant;
 
-use super::project::readable_events;
 use super::{Confirmation, Reader};
 use crate::telemetry::metrics::metrics;
 
@@ -33,7 +35,7 @@ pub fn empty_if_damaged<T: Default>(result: Result<T, Error>) -> Result<T, Error
 }
 
 /// Like `Records::scan_all`, but a range is `None` if it has a row that cannot be decrypted or fails its checksum.
-pub(super) async fn scan_each(records: &dyn Records, ranges: Vec<Range>) -> Result<Vec<Option<Vec<Row>>>, Error> {
+pub(crate) async fn scan_each(records: &dyn Records, ranges: Vec<Range>) -> Result<Vec<Option<Vec<Row>>>, Error> {
     match records.scan_all(ranges.clone()).await {
         Err(Error::Corrupt(error)) => tracing::warn!(%error, "skipping unreadable rows"),
         result => return Ok(result?.into_iter().map(Some).collect()),
@@ -46,8 +48,37 @@ pub(super) async fn scan_each(records: &dyn Records, ranges: Vec<Range>) -> Resu
 }
 
 /// Like `scan_each`, but an unreadable range is empty.
-pub(super) async fn scan_readable(records: &dyn Records, ranges: Vec<Range>) -> Result<Vec<Vec<Row>>, Error> {
+pub(crate) async fn scan_readable(records: &dyn Records, ranges: Vec<Range>) -> Result<Vec<Vec<Row>>, Error> {
     Ok(scan_each(records, ranges).await?.into_iter().map(Option::unwrap_or_default).collect())
+}
+
+/// The readable events in `from..=to`, with their stamps.
+pub(crate) async fn readable_events(records: &dyn Records, room: RoomId, mut from: u64, to: u64) -> Result<Vec<(Event, u64)>, Error> {
+    let mut events = Vec::new();
+    while from <= to {
+        let last = to.min((HistoryRow::bucket(from) + 1) * HISTORY_BUCKET);
+        let first_key = HistoryRow::key_of(room, from);
+        let range = Range::all(first_key.clone(), (last + 1 - from) as usize).from(first_key.sort).to((last + 1).to_be_bytes().to_vec());
+        let rows = match records.scan(range).await {
+            Err(Error::Corrupt(_)) => rows_one_by_one(records, room, from, last).await?,
+            rows => rows?,
+        };
+        events.extend(rows.iter().filter_map(|row| Some((decode::<HistoryRow>(row).ok()?.0, row.stamp))));
+        from = last + 1;
+    }
+    Ok(events)
+}
+
+/// One row that cannot be decrypted fails a whole scan.
+async fn rows_one_by_one(records: &dyn Records, room: RoomId, from: u64, to: u64) -> Result<Vec<Row>, Error> {
+    let mut rows = Vec::new();
+    for seq in from..=to {
+        match records.get(HistoryRow::key_of(room, seq)).await {
+            Err(Error::Corrupt(_)) => {}
+            row => rows.extend(row?),
+        }
+    }
+    Ok(rows)
 }
 
 impl Reader {
@@ -82,7 +113,7 @@ impl Reader {
         let tail = self.tail_excerpt(room, from, to).await?;
         let floor = self.floor_with_tail(room, &tail).await?.through;
         let history_end = tail.first().map_or(to, |event| to.min(event.seq - 1));
-        let stored = readable_events(&*self.records, room, from, history_end).await?;
+        let stored = readable_events(&*self.env.records, room, from, history_end).await?;
         let mut events: Vec<Arc<Event>> = stored.into_iter().map(|(event, _)| Arc::new(event)).collect();
         events.extend(tail.iter().filter(|event| (from..=to).contains(&event.seq)).cloned());
         events.retain(|event| event.seq > floor || event.body.outlives_floor());

@@ -9,8 +9,17 @@ use schema::{Cmid, Event, EventBody, RoomId, UserId};
 use store::records::decode;
 use store::{Error, Range};
 
-use super::project::erasure::removes_text;
 use super::{Reader, empty_if_damaged};
+
+/// Whether the event is a deletion, or an edit that removes the message's earlier text from the store.
+pub(crate) fn removes_text(event: &Event, keeps_edit_history: bool) -> bool {
+    match event.body {
+        EventBody::Delete { .. } => true,
+        // A repeated import recognises its own edits.
+        EventBody::Edit { .. } => event.is_redaction() || (!keeps_edit_history && !event.is_imported_edit()),
+        _ => false,
+    }
+}
 
 /// The latest text edit of each message, by the message's seq.
 pub(super) struct LatestEdits<'a>(HashMap<u64, &'a Event>);
@@ -69,7 +78,7 @@ impl Reader {
         // The marks do not cover the messages below the page, whose edits can lie within it.
         let below: BTreeSet<u64> = events.iter().filter_map(|event| event.body.edited()).filter(|target| *target < first.seq).collect();
         let ranges: Vec<Range> = below.into_iter().map(|target| Range::one(Annotation::key_of(first.room, target, b"e"))).collect();
-        let rows = if ranges.is_empty() { Vec::new() } else { self.records.scan_all(ranges).await? };
+        let rows = if ranges.is_empty() { Vec::new() } else { self.env.records.scan_all(ranges).await? };
         let stored = rows.iter().flatten().map(decode).collect::<Result<Vec<Annotation>, Error>>()?;
 
         let known = events.iter().chain(tail).map(|event| &**event).chain(marks);
@@ -91,6 +100,6 @@ impl Reader {
     /// Whether the user's edit with this UUIDv8 has taken effect.
     pub async fn has_edit(&self, room: RoomId, user: UserId, cmid: Cmid) -> Result<bool, Error> {
         let is_recent = self.tail_outline(room).await?.iter().any(|event| event.cmid == cmid);
-        Ok(is_recent || self.records.get(RequestKey::key_of(room, user, cmid)).await?.is_some())
+        Ok(is_recent || self.env.records.get(RequestKey::key_of(room, user, cmid)).await?.is_some())
     }
 }

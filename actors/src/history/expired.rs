@@ -10,7 +10,7 @@ use super::Reader;
 impl Reader {
     pub(super) async fn expired_ranges(&self, room: RoomId) -> Result<Vec<ExpiredRange>, Error> {
         let key = ExpiredRanges { room, ranges: Vec::new() }.key();
-        Ok(self.records.fetch::<ExpiredRanges>(key).await?.map(|(row, _)| row.ranges).unwrap_or_default())
+        Ok(self.env.records.fetch::<ExpiredRanges>(key).await?.map(|(row, _)| row.ranges).unwrap_or_default())
     }
 }
 

@@ -21,7 +21,7 @@ impl Reader {
         if let Some(floor) = tail.iter().rev().find_map(|event| RoomFloor::of(event)) {
             return Ok(floor);
         }
-        let stored = self.records.fetch::<RoomFloor>(RoomFloor::key_of(room)).await?;
+        let stored = self.env.records.fetch::<RoomFloor>(RoomFloor::key_of(room)).await?;
         Ok(stored.map_or(RoomFloor { room, ..RoomFloor::default() }, |(floor, _)| floor))
     }
 
@@ -46,7 +46,7 @@ impl Reader {
             }
         }
         if !kept.is_empty() {
-            for row in self.records.scan_all(kept).await?.iter().flatten() {
+            for row in self.env.records.scan_all(kept).await?.iter().flatten() {
                 events.push(Arc::new(decode::<HistoryRow>(row)?.0));
             }
             events.sort_unstable_by_key(|event| event.seq);
@@ -60,7 +60,7 @@ impl Reader {
     async fn dropped_chunks(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<DroppedEvents>, Error> {
         let chunks = DroppedEvents::chunk_of(from)..=DroppedEvents::chunk_of(to);
         let ranges: Vec<Range> = chunks.map(|chunk| Range::one(DroppedEvents::key_of(room, chunk))).collect();
-        self.records.scan_all(ranges).await?.iter().flatten().map(decode).collect()
+        self.env.records.scan_all(ranges).await?.iter().flatten().map(decode).collect()
     }
 
     /// The seqs of the messages that a `history_dropped` event removes without a `delete` event of their own. Empty for other kinds.
@@ -92,7 +92,7 @@ impl Reader {
         let chunks = DroppedEvents::chunk_of(from)..=DroppedEvents::chunk_of(to);
         let ranges: Vec<Range> = chunks.map(|chunk| Range::one(DroppedRequests::key_of(room, chunk))).collect();
         let mut fingerprints = Vec::new();
-        for rows in self.records.scan_all(ranges).await? {
+        for rows in self.env.records.scan_all(ranges).await? {
             let Some(row) = rows.first() else { return Ok(None) };
             fingerprints.extend(decode::<DroppedRequests>(row)?.fingerprints);
         }

@@ -40,8 +40,8 @@ impl Reader {
     /// Returns a local room's head. It is read once and cached, because no other node appends to the room.
     async fn local_head(&self, room: RoomId) -> Result<u64, store::Error> {
         let slot = self.slot(room);
-        let grant = self.ring.placement(slot).grant;
-        let tail = self.slot_tail(slot);
+        let grant = self.env.ring.placement(slot).grant;
+        let tail = self.tails.slot(slot);
         let (cached, generation) = tail.head(room, grant);
         if let Some(head) = cached {
             return Ok(head);
@@ -55,7 +55,7 @@ impl Reader {
     pub(crate) fn head_in_memory(&self, room: RoomId) -> Option<u64> {
         let slot = self.slot(room);
         let unprojected = self.local_excerpt(room, &NO_MESSAGES)?.last().map(|event| event.seq);
-        unprojected.or_else(|| self.slot_tail(slot).head(room, self.ring.placement(slot).grant).0)
+        unprojected.or_else(|| self.tails.slot(slot).head(room, self.env.ring.placement(slot).grant).0)
     }
 
     /// Like `head` for many rooms of one slot, with a scan instead of a read for each. A room that does not exist is omitted. Fails with
@@ -65,8 +65,8 @@ impl Reader {
         if rooms.is_empty() {
             return Ok(heads);
         }
-        let grant = self.ring.placement(slot).grant;
-        let is_served = || self.ring.is_local(slot) && self.slot_tail(slot).is_open(grant);
+        let grant = self.env.ring.placement(slot).grant;
+        let is_served = || self.env.ring.is_local(slot) && self.tails.slot(slot).is_open(grant);
         let not_served = || store::Error::Unknown("this node does not serve the slot".into());
         if !is_served() || !self.confirm_ownership(slot, Confirmation::Recent).await? {
             return Err(not_served());
@@ -86,7 +86,7 @@ impl Reader {
             let limit = (unknown.len() * SCAN_ROWS_PER_ROOM).min(SCAN_ROWS_MAX);
             let end = [last.as_bytes().as_slice(), &[0]].concat();
             let range = Range::all(RoomHead::key_of(slot, first), limit).from(first.as_bytes().to_vec()).to(end);
-            let rows = room_heads(&*self.records, range).await?;
+            let rows = room_heads(&*self.env.records, range).await?;
             heads.extend(rows.iter().filter(|row| unknown.contains(&row.room)).map(|row| (row.room, row.head)));
             let scanned_through = rows.last().filter(|_| rows.len() == limit).map_or(last, |row| row.room);
             unknown.retain(|room| *room > scanned_through);
@@ -96,35 +96,35 @@ impl Reader {
 
     /// Stores a room snapshot from the previous owner, which sends it after its table has changed.
     pub fn store_handover(&self, room: RoomId, state: RoomSnapshot) {
-        self.peers.handovers.lock().put(room, state, Instant::now());
+        self.env.peers.handovers.lock().put(room, state, Instant::now());
     }
 
     /// Takes the snapshot that the previous owner sent of a local room, with the room's current head.
     pub fn take_handover(&self, room: RoomId) -> Option<(RoomSnapshot, u64)> {
-        let snapshot = self.peers.handovers.lock().take(room)?;
+        let snapshot = self.env.peers.handovers.lock().take(room)?;
         let slot = self.slot(room);
-        let (head, _) = self.slot_tail(slot).head(room, self.ring.placement(slot).grant);
+        let (head, _) = self.tails.slot(slot).head(room, self.env.ring.placement(slot).grant);
         Some((snapshot, head?))
     }
 
     async fn stored_head(&self, room: RoomId) -> Result<u64, store::Error> {
-        Ok(self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await?.map_or(0, |(row, _)| row.head))
+        Ok(self.env.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await?.map_or(0, |(row, _)| row.head))
     }
 
     async fn request_handover(&self, previous_owner: Option<NodeId>, slot: SlotId) -> Option<PeerResponse> {
         let request = PeerRequest::HandOver { slot };
-        tokio::time::timeout(HANDOVER_TIMEOUT, self.peers.rpc(previous_owner?, &request)).await.ok()?
+        tokio::time::timeout(HANDOVER_TIMEOUT, self.env.peers.rpc(previous_owner?, &request)).await.ok()?
     }
 
     /// Returns the watermark of a slot that this node is taking over, from `previous_owner` or else from the store. Room heads from the
     /// previous owner become available when the slot is served.
     pub async fn watermark(&self, slot: SlotId, previous_owner: Option<NodeId>) -> Result<u64, store::Error> {
         if let Some(PeerResponse::HandOver { block, heads, watermark }) = self.request_handover(previous_owner, slot).await {
-            self.slot_tail(slot).store_handover(block, heads);
+            self.tails.slot(slot).store_handover(block, heads);
             if let Some(watermark) = watermark {
                 return Ok(watermark);
             }
         }
-        Ok(self.records.fetch::<Watermark>(Watermark::key_of(slot)).await?.map_or(0, |(row, _)| row.block))
+        Ok(self.env.records.fetch::<Watermark>(Watermark::key_of(slot)).await?.map_or(0, |(row, _)| row.block))
     }
 }

@@ -1,38 +1,27 @@
 //! Gives readers what this node remembers of the rooms that it owns. Like the local tail, that is only as current as the node's ownership,
 //! which the caller must confirm.
 
-use std::sync::Arc;
-
 use schema::{EventBody, Role, RoomId, UserId};
 
 use super::Reader;
 use super::owner::NO_MESSAGES;
-use crate::journal::{KnownRoom, KnownRooms, Ticket};
+use crate::journal::{KnownRoom, Ticket};
 
 impl Reader {
-    /// Makes the slots' tails remember their rooms.
-    pub(crate) fn with_known_rooms(self) -> Self {
-        let known_rooms = Arc::<KnownRooms>::default();
-        for tail in self.tails.iter() {
-            tail.known_rooms.get_or_init(|| known_rooms.clone());
-        }
-        self
-    }
-
     pub(crate) fn known(&self, room: RoomId) -> Option<KnownRoom> {
         let slot = self.slot(room);
-        self.slot_tail(slot).known(room, self.local_grant(slot)?)
+        self.tails.slot(slot).known(room, self.local_grant(slot)?)
     }
 
     /// Returns `None` if this node does not serve the room.
     pub(crate) fn ticket(&self, room: RoomId) -> Option<Ticket> {
         let slot = self.slot(room);
-        self.slot_tail(slot).ticket(room, self.local_grant(slot)?)
+        self.tails.slot(slot).ticket(room, self.local_grant(slot)?)
     }
 
     pub(super) fn remember(&self, room: RoomId, ticket: Option<Ticket>, change: impl FnOnce(&mut KnownRoom)) {
         if let Some(ticket) = ticket {
-            self.slot_tail(self.slot(room)).remember(room, ticket, change);
+            self.tails.slot(self.slot(room)).remember(room, ticket, change);
         }
     }
 
@@ -51,11 +40,11 @@ impl Reader {
 
     /// Makes this node read the room's expired ranges again, which retention has stored without an event.
     pub fn forget_expired_ranges(&self, room: RoomId) {
-        self.slot_tail(self.slot(room)).forget_known(room);
+        self.tails.slot(self.slot(room)).forget_known(room);
     }
 
     /// Makes this node read the room from the store again, and the slot's other rooms too. An active room does so after it has passivated.
     pub fn forget_room(&self, room: RoomId) {
-        self.slot_tail(self.slot(room)).forget(room);
+        self.tails.slot(self.slot(room)).forget(room);
     }
 }

@@ -2,7 +2,6 @@
 //!
 //! Room owners notify the user's session owner of each change, so the session owner knows which nodes to ask.
 
-use cluster::{Kind, NodeId};
 use futures_util::future::{join, join_all};
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{RoomId, SlotId, UserId};
@@ -39,8 +38,8 @@ impl Reader {
     /// `None` if this node does not own the session, or a slot did not answer.
     pub(crate) async fn memberships_as_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         // A replaced owner receives no notifications, and may not know that it was replaced.
-        if self.session_owner(user) != self.ring.node()
-            || !self.confirm_ownership(self.session_slot(user), Confirmation::Recent).await.ok()?
+        if self.env.router.session_owner(user).is_some()
+            || !self.confirm_ownership(self.env.router.session_slot(user), Confirmation::Recent).await.ok()?
         {
             return None;
         }
@@ -50,8 +49,8 @@ impl Reader {
 
     async fn memberships_via_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         // The session owner may not yet know of a change that was acknowledged through this node, from its own slots or a remote one.
-        let mut changes = self.memberships().for_users([user]).0.pop()?;
-        let forwarded = join_all(self.peers.forwarded_slots(user).into_iter().map(|slot| self.memberships_in(slot, user)));
+        let mut changes = self.tails.memberships.for_users([user]).0.pop()?;
+        let forwarded = join_all(self.env.peers.forwarded_slots(user).into_iter().map(|slot| self.memberships_in(slot, user)));
         let (notified, forwarded) = join(self.query_session_owner(user), forwarded).await;
         for found in forwarded.into_iter().chain([notified]) {
             changes.extend(found?);
@@ -63,11 +62,8 @@ impl Reader {
     }
 
     async fn query_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
-        let owner = self.session_owner(user);
-        if owner == self.ring.node() {
-            return self.memberships_as_session_owner(user).await;
-        }
-        match self.peers.rpc(owner, &PeerRequest::RecentMemberships { user }).await? {
+        let Some(owner) = self.env.router.session_owner(user) else { return self.memberships_as_session_owner(user).await };
+        match self.env.peers.rpc(owner, &PeerRequest::RecentMemberships { user }).await? {
             PeerResponse::Memberships { changes, .. } => Some(changes),
             _ => None,
         }
@@ -75,19 +71,11 @@ impl Reader {
 
     /// The changes in all tails of the slot's owner. `None` if it does not serve the slot.
     async fn memberships_in(&self, slot: SlotId, user: UserId) -> Option<Vec<MembershipChange>> {
-        let (changes, served) = self.memberships_at(self.ring.placement(slot).owner, user).await?;
+        let (changes, served) = self.memberships_at(self.env.ring.placement(slot).owner, user).await?;
         served.is_none_or(|served| served.contains(slot)).then_some(changes)
     }
 
     fn has_remote_slots(&self) -> bool {
-        self.ring.table().slots.iter().any(|slot| slot.owner != self.ring.node())
-    }
-
-    pub fn session_slot(&self, user: UserId) -> SlotId {
-        self.ring.slot(Kind::User, user.as_bytes())
-    }
-
-    pub(super) fn session_owner(&self, user: UserId) -> NodeId {
-        self.ring.placement(self.session_slot(user)).owner
+        self.env.ring.table().slots.iter().any(|slot| slot.owner != self.env.ring.node())
     }
 }

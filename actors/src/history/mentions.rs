@@ -84,7 +84,7 @@ impl Reader {
         let mut ranges = vec![between(MentionRow::key_of(user, room, read + 1), MentionRow::key_of(user, room, u64::MAX))];
         ranges.extend(buckets(read + 1, head, |seq| MentionRow::index_key(user, room, seq)));
         ranges.extend(buckets(read.max(joined) + 1, head, |seq| MentionRow::channel_key(room, seq)));
-        for row in self.records.scan_all(ranges).await?.iter().flatten() {
+        for row in self.env.records.scan_all(ranges).await?.iter().flatten() {
             candidates.insert(decode::<MentionRow>(row)?.seq);
         }
         let candidates: Vec<u64> = candidates.range(read + 1..=head).copied().collect();
@@ -110,7 +110,7 @@ impl Reader {
             }
             let previous = match tail.iter().find(|event| event.seq == seq) {
                 Some(event) => previous_of(event),
-                None => self.records.fetch::<HistoryRow>(HistoryRow::key_of(room, seq)).await?.and_then(|(row, _)| previous_of(&row.0)),
+                None => self.env.records.fetch::<HistoryRow>(HistoryRow::key_of(room, seq)).await?.and_then(|(row, _)| previous_of(&row.0)),
             };
             let Some(previous) = previous else { break };
             seq = previous;
@@ -131,7 +131,7 @@ impl Reader {
             let tail = self.outline_through(room, head).await?;
             let mut stored = 0;
             let mut expired = Vec::new();
-            for row in self.records.scan(Range::all(MentionRow::latest_key(room), 2)).await? {
+            for row in self.env.records.scan(Range::all(MentionRow::latest_key(room), 2)).await? {
                 match row.key.sort.is_empty() {
                     true => stored = decode::<MentionRow>(&row)?.seq,
                     false => expired = decode::<ExpiredRanges>(&row)?.ranges,
@@ -153,7 +153,7 @@ impl Reader {
                 return Ok(live_mentions(event));
             }
             let deletion_and_edit = between(Annotation::key_of(room, seq, b"d"), Annotation::key_of(room, seq, b"f"));
-            let rows = self.records.scan_all(vec![Range::one(HistoryRow::key_of(room, seq)), deletion_and_edit]).await?;
+            let rows = self.env.records.scan_all(vec![Range::one(HistoryRow::key_of(room, seq)), deletion_and_edit]).await?;
             // Both kinds of row hold a bare event.
             let versions = rows.iter().flatten().map(decode).collect::<Result<Vec<HistoryRow>, Error>>()?;
             Ok(versions.iter().max_by_key(|row| row.0.seq).and_then(|row| live_mentions(&row.0)))

@@ -8,8 +8,7 @@ mod annotations;
 mod cache;
 mod channels;
 mod compact;
-mod confirm;
-mod damage;
+pub(crate) mod damage;
 mod edits;
 mod expired;
 mod floor;
@@ -24,12 +23,11 @@ mod page;
 mod permit;
 mod pins;
 mod prefetched;
-pub mod project;
 mod purge;
 mod redact;
 mod rooms;
 mod selected;
-mod summary;
+pub(crate) mod summary;
 mod transcript;
 mod unread;
 mod view;
@@ -40,26 +38,24 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use cluster::{Kind, NodeId, Ring};
+use cluster::{Kind, NodeId};
 use futures_util::future::try_join;
 use schema::future::boxed;
 use schema::hash::FastMap;
 use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
-use store::ephemeral::Cache;
-use store::{Journal, Range, Records, RecordsExt};
+use store::{Journal, Range, RecordsExt};
 use tokio::sync::Semaphore;
 
-use crate::config::PAGES_BYTES_MAX;
-use crate::journal::{Commits, Memberships, Tail, TailBudget};
+use crate::env::NodeEnv;
+use crate::journal::Tails;
 use crate::restrictions::SharedSource;
-use crate::routing::Peers;
 use cache::PageCache;
 use edits::LatestEdits;
 
 pub use crate::journal::View;
-pub(crate) use confirm::Mark;
 pub use damage::empty_if_damaged;
+pub(crate) use edits::removes_text;
 pub use owner::ALL_MESSAGES;
 pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
@@ -71,31 +67,25 @@ pub use transcript::{AnnotatedMessages, PageStart};
 pub use unread::Unread;
 pub(crate) use unread::{Counted, OverBudget, ScanBudget};
 pub use view::room_state;
-pub(crate) use viewers::{access_after, apply_edit, finish, read_authors};
+pub(crate) use viewers::{access_after, apply_edit, finish};
 
 /// Attempts to close a gap between history and the tail. A gap that remains means that the store has lost data.
 const READS_MAX: usize = 8;
 
+/// Clones share their caches.
 #[derive(Clone)]
 pub struct Reader {
-    pub records: Arc<dyn Records>,
+    env: Arc<NodeEnv>,
+    tails: Arc<Tails>,
     /// Confirms slot ownership. `None` if there are no other nodes.
     journal: Option<Arc<dyn Journal>>,
-    ring: Arc<Ring>,
-    peers: Arc<Peers>,
-    /// Indexed by slot number.
-    tails: Arc<[Arc<Tail>]>,
-    memberships: Arc<Memberships>,
-    tail_budget: Arc<TailBudget>,
     cache: Arc<PageCache>,
-    commits: Arc<Commits>,
     mentions: Arc<mentions::MentionCache>,
     activity: Arc<activity::ActivityCache>,
     inbox: Arc<inbox::InboxCache>,
     unread: Arc<unread::ChunkCache>,
     viewer_settings: Arc<viewer_settings::SettingsCache>,
     damage: Arc<damage::DamageLog>,
-    outbox: Arc<confirm::Outbox>,
     summary_writes: Arc<Semaphore>,
     prefetched: Option<Arc<FastMap<RoomId, PrefetchedTail>>>,
     keeps_edit_history: Arc<AtomicBool>,
@@ -104,79 +94,37 @@ pub struct Reader {
 }
 
 impl Reader {
-    pub fn new(records: Arc<dyn Records>, ring: Arc<Ring>) -> Self {
-        let memberships = Arc::<Memberships>::default();
-        let tail_budget = Arc::<TailBudget>::default();
-        let tails = (0..ring.slots()).map(|slot| Arc::new(Tail::new(SlotId(slot), memberships.clone(), tail_budget.clone()))).collect();
-        let cache = Arc::new(PageCache::new(PAGES_BYTES_MAX, None));
+    /// With a `journal`, the reader confirms that this node still owns a slot before it trusts the slot's tail.
+    pub fn new(env: Arc<NodeEnv>, tails: Arc<Tails>, journal: Option<Arc<dyn Journal>>) -> Self {
+        let cache = Arc::new(PageCache::new(env.config.pages_bytes_max, env.config.cache.clone()));
         Self {
-            records,
-            journal: None,
-            restrictions: SharedSource::default(),
-            ring,
-            peers: Arc::default(),
+            env,
             tails,
-            memberships,
-            tail_budget,
+            journal,
+            restrictions: SharedSource::default(),
             cache,
-            commits: Arc::default(),
             mentions: Arc::default(),
             activity: Arc::default(),
             inbox: Arc::default(),
             unread: Arc::default(),
             viewer_settings: Arc::default(),
             damage: Arc::default(),
-            outbox: Arc::default(),
             summary_writes: Arc::new(Semaphore::new(summary::WRITES_MAX)),
             prefetched: None,
             keeps_edit_history: Arc::new(AtomicBool::new(true)),
             reads_reactions: true,
         }
     }
-    /// Sets the peers from which the tails of remote slots are fetched.
-    pub fn with_peers(mut self, peers: Arc<Peers>) -> Self {
-        self.peers = peers;
-        self
-    }
-    /// Sets the journal that confirms slot ownership.
-    pub(crate) fn with_journal(mut self, journal: Arc<dyn Journal>) -> Self {
-        self.journal = Some(journal);
-        self
-    }
-    /// Replaces the page cache with an empty one of this size. `shared` is a second level that all nodes use.
-    pub fn with_page_cache(mut self, pages_bytes_max: usize, shared: Option<Arc<Cache>>) -> Self {
-        self.cache = Arc::new(PageCache::new(pages_bytes_max, shared));
-        self
-    }
     pub fn cached_bytes(&self) -> u64 {
         self.cache.page_bytes()
     }
-    pub fn commits(&self) -> &Commits {
-        &self.commits
-    }
-    pub fn slots(&self) -> u16 {
-        self.ring.slots()
-    }
     pub fn slot(&self, room: RoomId) -> SlotId {
-        self.ring.slot(Kind::Room, room.as_bytes())
-    }
-    pub fn slot_tail(&self, slot: SlotId) -> &Arc<Tail> {
-        &self.tails[usize::from(slot.0)]
-    }
-    pub fn tail_budget(&self) -> &Arc<TailBudget> {
-        &self.tail_budget
-    }
-    pub fn largest_tail_bytes(&self) -> usize {
-        self.tails.iter().map(|tail| tail.bytes()).max().unwrap_or(0)
-    }
-    /// Returns the membership changes that users' room lists may not contain yet.
-    pub fn memberships(&self) -> &Memberships {
-        &self.memberships
+        self.env.ring.slot(Kind::Room, room.as_bytes())
     }
     /// Returns the room's owner, or `None` if it is this node.
     pub fn owner(&self, room: RoomId) -> Option<NodeId> {
-        let owner = self.ring.placement(self.slot(room)).owner;
-        (owner != self.ring.node()).then_some(owner)
+        let owner = self.env.ring.placement(self.slot(room)).owner;
+        (owner != self.env.ring.node()).then_some(owner)
     }
 
     /// Returns the contiguous events `from..=to`, with deleted content erased and placeholders for dropped events. `to` must not exceed the
@@ -247,7 +195,7 @@ impl Reader {
             let range = Range::all(HistoryRow::key_of(room, next), (last - next + 1) as usize)
                 .from(next.to_be_bytes().to_vec())
                 .to((last + 1).to_be_bytes().to_vec());
-            let rows = self.records.list::<HistoryRow>(range).await?;
+            let rows = self.env.records.list::<HistoryRow>(range).await?;
             let full = rows.len() as u64 == last - next + 1;
             events.extend(rows.into_iter().map(|(row, _)| row.0));
             if !full {

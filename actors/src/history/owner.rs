@@ -80,8 +80,8 @@ impl Reader {
 
     /// Whether a caller that routed by this table version has reached the wrong node.
     pub(crate) fn has_moved(&self, slot: SlotId, table: u64) -> bool {
-        let local_table = self.ring.table();
-        local_table.slots[usize::from(slot.0)].owner != self.ring.node() && local_table.version >= table
+        let local_table = self.env.ring.table();
+        local_table.slots[usize::from(slot.0)].owner != self.env.ring.node() && local_table.version >= table
     }
 
     /// Waits for a condition that depends only on the table and the slot's takeover. Returns false at the deadline.
@@ -100,8 +100,8 @@ impl Reader {
 
     /// Completes when a table arrives, or the slot's takeover advances, after this call.
     pub(crate) fn slot_changed(&self, slot: SlotId) -> impl Future<Output = ()> + Send + '_ {
-        let table = self.ring.changed();
-        let takeover = self.slot_tail(slot).progress();
+        let table = self.env.ring.changed();
+        let takeover = self.tails.slot(slot).progress();
         async move {
             tokio::select! {
                 biased;
@@ -150,7 +150,7 @@ impl Reader {
                         }
                     }
                     // The slot is still being taken over.
-                    None => _ = self.wait_for_slot(slot, deadline, || self.is_serving(slot) || !self.ring.is_local(slot)).await,
+                    None => _ = self.wait_for_slot(slot, deadline, || self.is_serving(slot) || !self.env.ring.is_local(slot)).await,
                     Some(owner) => match self.fetch_remote_tail(owner, room, confirmation, &messages).await {
                         Some(fetched) => return Ok(fetched),
                         None => tokio::time::sleep(backoff.next_delay()).await,
@@ -199,8 +199,8 @@ impl Reader {
         self.is_caught_up(self.slot(room))
     }
     pub(crate) fn is_caught_up(&self, slot: SlotId) -> bool {
-        let placement = self.ring.placement(slot);
-        placement.owner == self.ring.node() && self.slot_tail(slot).is_caught_up(placement.grant)
+        let placement = self.env.ring.placement(slot);
+        placement.owner == self.env.ring.node() && self.tails.slot(slot).is_caught_up(placement.grant)
     }
     /// Returns whether the slot is caught up and its ownership was confirmed recently. Performs no I/O.
     pub(crate) fn is_ownership_confirmed(&self, slot: SlotId) -> bool {
@@ -208,8 +208,8 @@ impl Reader {
     }
     /// Like `is_ownership_confirmed`, for a request that arrived at `arrived`.
     pub(crate) fn is_ownership_confirmed_for(&self, slot: SlotId, arrived: Instant) -> bool {
-        let grant = self.ring.placement(slot).grant;
-        let tail = self.slot_tail(slot);
+        let grant = self.env.ring.placement(slot).grant;
+        let tail = self.tails.slot(slot);
         let is_confirmed = || tail.is_confirmed(grant, arrived.checked_sub(CONFIRMATION_TTL)) && !tail.is_superseded(grant);
         self.is_caught_up(slot) && (self.journal.is_none() || is_confirmed())
     }
@@ -223,8 +223,8 @@ impl Reader {
     /// Asks the store whether this node still owns a slot, which may have been reassigned while the node was partitioned or paused. If so,
     /// a later read sees everything acknowledged up to `CONFIRMATION_TTL` ago, or up to the call for `Confirmation::Now`.
     pub(crate) async fn confirm_ownership(&self, slot: SlotId, confirmation: Confirmation) -> Result<bool, store::Error> {
-        let (Some(journal), tail, since) = (&self.journal, self.slot_tail(slot), confirmation.since()) else { return Ok(true) };
-        let cached_result = || match self.ring.placement(slot).grant {
+        let (Some(journal), tail, since) = (&self.journal, self.tails.slot(slot), confirmation.since()) else { return Ok(true) };
+        let cached_result = || match self.env.ring.placement(slot).grant {
             grant if tail.is_superseded(grant) => Some(false),
             grant => tail.is_confirmed(grant, since).then_some(true),
         };
@@ -235,7 +235,7 @@ impl Reader {
         if let Some(result) = cached_result() {
             return Ok(result);
         }
-        let grant = self.ring.placement(slot).grant;
+        let grant = self.env.ring.placement(slot).grant;
         let requested_at = Instant::now();
         match journal.fence(slot, PROBE_EPOCH).await {
             Ok(Fenced::Stale { epoch }) if epoch >> 16 > grant => {
@@ -263,7 +263,7 @@ impl Reader {
         loop {
             let after = tail.last().map_or(0, |event| event.seq);
             let request = PeerRequest::TailExcerpt { room, after, must_confirm, messages: (messages.start, messages.end) };
-            let PeerResponse::Tail { events, more, head } = self.peers.rpc(owner, &request).await? else { return None };
+            let PeerResponse::Tail { events, more, head } = self.env.peers.rpc(owner, &request).await? else { return None };
             tail.extend(events.into_iter().map(Arc::new));
             if !more {
                 return Some(FetchedTail { tail, source: TailSource::Remote { broadcast_head: head } });
@@ -272,34 +272,34 @@ impl Reader {
     }
 
     pub fn is_serving(&self, slot: SlotId) -> bool {
-        self.ring.is_local(slot) && self.slot_tail(slot).is_open(self.ring.placement(slot).grant)
+        self.env.ring.is_local(slot) && self.tails.slot(slot).is_open(self.env.ring.placement(slot).grant)
     }
 
     /// Returns the heads of the slot's rooms that have events above the watermark, or `None` if this node does not serve the slot.
     pub fn unprojected_heads(&self, slot: SlotId) -> Option<Vec<(RoomId, u64)>> {
-        self.slot_tail(slot).room_heads(self.ring.placement(slot).grant)
+        self.tails.slot(slot).room_heads(self.env.ring.placement(slot).grant)
     }
 
     /// Returns the room's tail, or `None` if this node does not serve the room.
     pub fn local_tail(&self, room: RoomId) -> Option<Vec<Arc<Event>>> {
         let slot = self.slot(room);
-        self.slot_tail(slot).room_events(room, self.local_grant(slot)?)
+        self.tails.slot(slot).room_events(room, self.local_grant(slot)?)
     }
 
     /// Like `local_tail`, for the outline and the events in `messages`.
     pub(crate) fn local_excerpt(&self, room: RoomId, messages: &Range<u64>) -> Option<Vec<Arc<Event>>> {
         let slot = self.slot(room);
-        self.slot_tail(slot).room_excerpt(room, self.local_grant(slot)?, messages)
+        self.tails.slot(slot).room_excerpt(room, self.local_grant(slot)?, messages)
     }
 
     /// Looks for a request id in the room's tail. Returns `None` if this node does not serve the room.
     pub(crate) fn find_in_local_tail(&self, room: RoomId, cmid: Cmid) -> Option<Option<Arc<Event>>> {
         let slot = self.slot(room);
-        self.slot_tail(slot).find_request(room, self.local_grant(slot)?, cmid)
+        self.tails.slot(slot).find_request(room, self.local_grant(slot)?, cmid)
     }
 
     pub(super) fn local_grant(&self, slot: SlotId) -> Option<u64> {
-        let placement = self.ring.placement(slot);
-        (placement.owner == self.ring.node()).then_some(placement.grant)
+        let placement = self.env.ring.placement(slot);
+        (placement.owner == self.env.ring.node()).then_some(placement.grant)
     }
 }

@@ -48,7 +48,7 @@ impl Reader {
         // Each tail event may remove one row from the page, so that many extra rows are read.
         let rows_max = limit + tail.len();
         let range = Range::all(Annotation::pins(room), rows_max).from(after.saturating_add(1).to_be_bytes().to_vec());
-        let rows = self.records.list::<Annotation>(range).await?;
+        let rows = self.env.records.list::<Annotation>(range).await?;
         let is_complete = rows.len() < rows_max;
         let mut pinned: BTreeSet<u64> = rows.iter().filter_map(|(row, _)| row.0.body.target()).collect();
         let last = pinned.last().copied();

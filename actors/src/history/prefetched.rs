@@ -64,6 +64,9 @@ mod tests {
     use store::SimStore;
 
     use super::*;
+    use crate::config::Config;
+    use crate::env::NodeEnv;
+    use crate::journal::Tails;
 
     #[test]
     fn only_a_short_absence_is_replayed() {
@@ -78,7 +81,8 @@ mod tests {
     fn prefetched_tail_serves_no_read_beyond_its_head_or_before_its_messages() {
         let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 4)));
         let (room, tail) = (RoomId::default(), PrefetchedTail { head: 9, after: Some(7), events: Vec::new(), last_mention: None });
-        let reader = Reader::new(Arc::new(SimStore::default()), ring).with_prefetched([(room, tail)].into_iter().collect());
+        let env = Arc::new(NodeEnv::new(Config::default(), ring, Arc::default(), Arc::new(SimStore::default())));
+        let reader = Reader::new(env, Arc::new(Tails::new(4, None)), None).with_prefetched([(room, tail)].into_iter().collect());
         let is_served = |(from, to)| reader.prefetched_excerpt(room, from, to).is_some();
         assert_eq!([(8, 9), (8, 10), (7, 9)].map(is_served), [true, false, false]);
     }

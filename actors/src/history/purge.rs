@@ -73,17 +73,17 @@ impl Reader {
         if writes.is_empty() {
             return Ok(());
         }
-        let barrier = self.records.write_barrier().await?;
+        let barrier = self.env.records.write_barrier().await?;
         for part in writes.chunks(WRITES_MAX) {
-            self.records.put_many(part.to_vec()).await?;
+            self.env.records.put_many(part.to_vec()).await?;
         }
-        barrier.unwrap_or_else(|| self.records.sync()).await
+        barrier.unwrap_or_else(|| self.env.records.sync()).await
     }
 
     /// Purges the author spans, and optionally the fingerprints, of the chunks that end in `after + 1..=through`.
     async fn purge_completed_chunks(&self, room: RoomId, after: u64, through: u64, with_fingerprints: bool) -> Result<(), Error> {
         for chunk in after / DroppedEvents::EVENTS..through / DroppedEvents::EVENTS {
-            let Some((row, _)) = self.records.fetch::<DroppedRequests>(DroppedRequests::key_of(room, chunk)).await? else { continue };
+            let Some((row, _)) = self.env.records.fetch::<DroppedRequests>(DroppedRequests::key_of(room, chunk)).await? else { continue };
             let spans = row.users.iter().map(|user| AuthorSpan { user: *user, room, span: chunk });
             // The first span of a bucket lists the room among those that the user has been in.
             let mut keys: Vec<Key> = spans.filter(|span| *span != span.bucket_start()).map(|span| span.key()).collect();
@@ -98,7 +98,7 @@ impl Reader {
         let mut range = Range::all(partition, ROWS_PAGE).from(from.to_be_bytes().to_vec()).to((to + 1).to_be_bytes().to_vec());
         let mut rows = Vec::new();
         loop {
-            let page = self.records.scan(range.clone()).await?;
+            let page = self.env.records.scan(range.clone()).await?;
             let next = page.get(ROWS_PAGE - 1).map(|last| [&last.key.sort[..], &[0]].concat());
             rows.extend(page);
             let Some(next) = next else { return Ok(rows) };
@@ -109,7 +109,7 @@ impl Reader {
     async fn purge(&self, keys: Vec<Key>) -> Result<(), Error> {
         for part in keys.chunks(WRITES_MAX) {
             let writes: Vec<Write> = part.iter().cloned().map(Write::purge).collect();
-            self.records.put_many(writes).await?;
+            self.env.records.put_many(writes).await?;
         }
         Ok(())
     }

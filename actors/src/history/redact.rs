@@ -17,7 +17,7 @@ impl Reader {
                     writes.push(Write::delete(Annotation(original.clone()).key(), stamp));
                     // The key that release 0.2.0 used contains the text, and a tombstone would store it: delete it only if the row exists.
                     if let Some((target, what)) = original.annotation_key() {
-                        let row = self.records.get(Annotation::key_of(original.room, target, &what)).await?;
+                        let row = self.env.records.get(Annotation::key_of(original.room, target, &what)).await?;
                         writes.extend(row.map(|row| Write::delete(row.key, stamp)));
                     }
                 }
@@ -32,7 +32,7 @@ impl Reader {
         if writes.is_empty() {
             return Ok(());
         }
-        self.records.put_many(writes).await?;
-        self.records.sync().await
+        self.env.records.put_many(writes).await?;
+        self.env.records.sync().await
     }
 }

@@ -46,25 +46,25 @@ impl Reader {
     pub(crate) async fn collect_memberships(&self, user: UserId, is_notified: bool) -> (Vec<MembershipChange>, bool) {
         boxed(async move {
             // A node that serves every slot has no other to ask.
-            if !self.peers.is_clustered()
-                && let (mut changes, served) = self.memberships().for_users([user])
-                && served.0.iter().map(|slots| slots.count_ones()).sum::<u32>() == u32::from(self.slots())
+            if !self.env.peers.is_clustered()
+                && let (mut changes, served) = self.tails.memberships.for_users([user])
+                && served.0.iter().map(|slots| slots.count_ones()).sum::<u32>() == u32::from(self.env.ring.slots())
             {
                 return (changes.pop().unwrap_or_default(), true);
             }
             let deadline = Instant::now() + MEMBERSHIPS_TIMEOUT;
             let mut recent = Vec::new();
             let mut backoff = BACKOFF;
-            let mut missing = self.peers.owners.get(&self.ring).all_slots.clone();
+            let mut missing = self.env.peers.owners.get(&self.env.ring).all_slots.clone();
             loop {
-                let owners = self.peers.owners.get(&self.ring);
-                let is_session_owner = owners.table.slots[usize::from(self.session_slot(user).0)].owner == self.ring.node();
+                let owners = self.env.peers.owners.get(&self.env.ring);
+                let is_session_owner = owners.table.slots[usize::from(self.env.router.session_slot(user).0)].owner == self.env.ring.node();
                 let mut nodes: Vec<NodeId> =
                     owners.slots.iter().filter(|(_, slots)| slots.intersects(&missing)).map(|(node, _)| *node).collect();
                 if is_notified && is_session_owner {
-                    let tail_users = self.peers.tail_users.lock();
+                    let tail_users = self.env.peers.tail_users.lock();
                     nodes.retain(|node| {
-                        let must_ask = *node == self.ring.node() || tail_users.may_have_changes(*node, user, owners.table.version);
+                        let must_ask = *node == self.env.ring.node() || tail_users.may_have_changes(*node, user, owners.table.version);
                         if !must_ask {
                             missing.remove_all(&owners.slots[node]);
                         }
@@ -88,7 +88,7 @@ impl Reader {
                 let delay = backoff.next_delay();
                 if Instant::now() + delay > deadline {
                     if is_session_owner {
-                        self.peers.notifications.lock().record_incomplete(user, silent);
+                        self.env.peers.notifications.lock().record_incomplete(user, silent);
                     }
                     return (recent, false);
                 }
@@ -99,12 +99,12 @@ impl Reader {
     }
 
     pub(super) async fn memberships_at(&self, node: NodeId, user: UserId) -> Option<RecentMemberships> {
-        if node == self.ring.node() {
-            let (mut changes, served) = self.memberships().for_users([user]);
+        if node == self.env.ring.node() {
+            let (mut changes, served) = self.tails.memberships.for_users([user]);
             return Some((changes.pop()?, Some(served)));
         }
         let (reply, response) = oneshot::channel();
-        if self.peers.lookup_batches.lock().add(node, user, reply) {
+        if self.env.peers.lookup_batches.lock().add(node, user, reply) {
             let reader = self.clone();
             tokio::spawn(async move { reader.send_batched_lookups(node).await });
         }
@@ -114,7 +114,7 @@ impl Reader {
     /// Sends the queued lookups to `node` in batches. A caller whose lookup fails or does not fit in the response must retry.
     async fn send_batched_lookups(&self, node: NodeId) {
         loop {
-            let Some(mut waiting) = self.peers.lookup_batches.lock().next_batch(node) else { return };
+            let Some(mut waiting) = self.env.peers.lookup_batches.lock().next_batch(node) else { return };
             // Callers may have timed out while the node was unresponsive.
             waiting.retain(|(_, reply)| !reply.is_closed());
             if waiting.is_empty() {
@@ -122,11 +122,11 @@ impl Reader {
             }
             let (user, first) = waiting.remove(0);
             let others = waiting.iter().map(|(user, _)| *user).collect();
-            self.peers.tail_users.lock().on_request(node);
-            let response = self.peers.rpc(node, &PeerRequest::Memberships { user, others }).await;
+            self.env.peers.tail_users.lock().on_request(node);
+            let response = self.env.peers.rpc(node, &PeerRequest::Memberships { user, others }).await;
             let Some(PeerResponse::Memberships { changes, served, others, changed_users }) = response else { continue };
-            if let Some((table, users)) = changed_users.filter(|_| self.peers.ledger(node, |ledger, _| ledger.is_receiving())) {
-                self.peers.tail_users.lock().on_response(node, table, users);
+            if let Some((table, users)) = changed_users.filter(|_| self.env.peers.ledger(node, |ledger, _| ledger.is_receiving())) {
+                self.env.peers.tail_users.lock().on_response(node, table, users);
             }
             let served = served.map(SlotSet);
             let replies = waiting.into_iter().map(|(_, reply)| reply).zip(others);
@@ -171,8 +171,8 @@ impl Reader {
     }
 
     pub(super) async fn room_list_rows(&self, user: UserId) -> Result<Vec<Row>, store::Error> {
-        let first_page = self.records.scan(room_list(user)).await?;
-        with_remaining_rows(&*self.records, first_page).await
+        let first_page = self.env.records.scan(room_list(user)).await?;
+        with_remaining_rows(&*self.env.records, first_page).await
     }
 }
 

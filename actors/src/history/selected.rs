@@ -25,7 +25,7 @@ impl Reader {
         let mut annotations = Vec::new();
         for chunk in seqs.chunks(CHUNK) {
             let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();
-            let stored = scan_readable(&*self.records, ranges).await?;
+            let stored = scan_readable(&*self.env.records, ranges).await?;
             let mut reads = Vec::new();
             for (seq, rows) in chunk.iter().zip(stored) {
                 let event = match rows.first() {

@@ -21,7 +21,7 @@ pub(super) const WRITES_MAX: usize = 4_096;
 const ROWS_MAX: usize = 4;
 
 /// A summary that was put together from the original rows.
-pub(super) struct Assembled {
+pub(crate) struct Assembled {
     pub summary: RoomSummary,
     /// False if a row is missing or newer than the head, or if the room is deleted and must keep no copy of its name.
     pub is_storable: bool,
@@ -35,12 +35,12 @@ pub(super) struct StoredView {
 }
 
 /// The deletion that the event requires, if it changes what a summary holds.
-pub(super) fn deletion(slot: SlotId, event: &Event) -> Option<Write> {
+pub(crate) fn deletion(slot: SlotId, event: &Event) -> Option<Write> {
     changes_summary(event).then(|| Write::delete(RoomSummary::key_of(slot, event.room), RoomSummary::deletion_stamp(event.seq)))
 }
 
 /// The summary of a room that the event creates.
-pub(super) fn first(slot: SlotId, event: &Event) -> Option<RoomSummary> {
+pub(crate) fn first(slot: SlotId, event: &Event) -> Option<RoomSummary> {
     let EventBody::Created { kind, settings, members } = &event.body else { return None };
     Some(RoomSummary {
         slot,
@@ -55,7 +55,7 @@ pub(super) fn first(slot: SlotId, event: &Event) -> Option<RoomSummary> {
 }
 
 /// Returns `None` if the room has no row. `head` must have been read before.
-pub(super) async fn assemble(records: &dyn Records, slot: SlotId, room: RoomId, head: u64) -> Result<Option<Assembled>, Error> {
+pub(crate) async fn assemble(records: &dyn Records, slot: SlotId, room: RoomId, head: u64) -> Result<Option<Assembled>, Error> {
     let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
     // The room's row is followed by its tombstone or else its encryption marker, if it has one.
     let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).collect();
@@ -94,8 +94,8 @@ impl Reader {
         let slot = self.slot(room);
         let key = RoomHead::key_of(slot, room);
         let end = Range::one(RoomSummary::key_of(slot, room)).to;
-        let rows = match self.records.scan(Range::all(key.clone(), ROWS_MAX).from(key.sort.clone()).to(end)).await {
-            Err(Error::Corrupt(_)) => return Ok(self.records.fetch::<RoomHead>(key).await?.map(|(head, _)| (head, None))),
+        let rows = match self.env.records.scan(Range::all(key.clone(), ROWS_MAX).from(key.sort.clone()).to(end)).await {
+            Err(Error::Corrupt(_)) => return Ok(self.env.records.fetch::<RoomHead>(key).await?.map(|(head, _)| (head, None))),
             rows => rows?,
         };
         let Some(head) = rows.first().filter(|row| row.key == key) else { return Ok(None) };
@@ -110,7 +110,7 @@ impl Reader {
         if let Some(summary) = summary {
             return Ok(Some(StoredView { view: view_of(head, summary), has_summary: true }));
         }
-        let Some(Assembled { summary, is_storable }) = assemble(&*self.records, head.slot, room, head.head).await? else {
+        let Some(Assembled { summary, is_storable }) = assemble(&*self.env.records, head.slot, room, head.head).await? else {
             self.report_damage(room, &Error::Corrupt("the room has a head but no row".into()));
             return Ok(None);
         };
@@ -125,7 +125,7 @@ impl Reader {
     fn store_in_background(&self, summary: &RoomSummary, head: u64) {
         let Ok(runtime) = Handle::try_current() else { return };
         let Ok(permit) = self.summary_writes.clone().try_acquire_owned() else { return };
-        let records = self.records.clone();
+        let records = self.env.records.clone();
         let write = Write::put(summary, RoomSummary::stamp_at(head));
         runtime.spawn(async move {
             // After a failure, the next read tries again.

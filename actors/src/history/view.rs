@@ -74,7 +74,7 @@ impl Reader {
     }
 
     async fn fetch_remote_view(&self, room: RoomId) -> Option<View> {
-        match self.peers.rpc(self.owner(room)?, &PeerRequest::View { room }).await? {
+        match self.env.peers.rpc(self.owner(room)?, &PeerRequest::View { room }).await? {
             // The view is cached for longer than its online count stays valid.
             PeerResponse::View { view } => Some(View { online: 0, ..view.into() }),
             _ => None,
@@ -115,7 +115,7 @@ impl Reader {
     ) -> Result<Option<Role>, store::Error> {
         match membership.map(|(role, _)| role).or_else(|| self.known(room)?.role(user)) {
             Some(role) => Ok(role),
-            None => Ok(self.records.fetch::<MemberRow>(MemberRow::key_of(room, user)).await?.map(|(row, _)| row.role)),
+            None => Ok(self.env.records.fetch::<MemberRow>(MemberRow::key_of(room, user)).await?.map(|(row, _)| row.role)),
         }
     }
 
@@ -125,7 +125,7 @@ impl Reader {
         let from = after.map(|user| [user.as_bytes().as_slice(), &[0]].concat()).unwrap_or_default();
         // Each tail event may remove one row from the page, so that many extra rows are read.
         let range = Range::all(MemberRow::key_of(room, UserId::default()), limit + tail.len()).from(from);
-        let rows = self.records.list::<MemberRow>(range).await?;
+        let rows = self.env.records.list::<MemberRow>(range).await?;
         let complete = rows.len() < limit + tail.len();
         let last = rows.last().map(|(row, _)| row.user);
         let mut members: std::collections::BTreeMap<UserId, Role> = rows.into_iter().map(|(row, _)| (row.user, row.role)).collect();

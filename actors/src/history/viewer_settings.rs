@@ -49,7 +49,7 @@ impl Reader {
     }
 
     async fn stored_viewer_settings(&self, room: RoomId, cmid: Cmid) -> Result<Option<ViewerSettings>, Error> {
-        let row = self.records.fetch::<ViewerSettingsRow>(ViewerSettingsRow::key_of(room, cmid)).await?;
+        let row = self.env.records.fetch::<ViewerSettingsRow>(ViewerSettingsRow::key_of(room, cmid)).await?;
         Ok(row.map(|(row, _)| row.settings))
     }
 

@@ -9,7 +9,7 @@ use schema::record::{RoomAccessRow, RoomAppData, RoomRow, RoomTombstone, User};
 use schema::viewer::Author;
 use schema::{Event, EventBody, RoomId, UserId};
 use store::records::decode;
-use store::{Error, Range, Records, RecordsExt};
+use store::{Error, Range, RecordsExt};
 
 use super::Reader;
 use crate::restrictions::{LOADS_MAX, Load, Subject};
@@ -29,7 +29,7 @@ impl Reader {
         if let Some(changed) = tail.iter().rev().find_map(|event| Some((event.seq, access_after(event)?))) {
             return Ok(changed);
         }
-        let rows = self.records.scan(Range::all(RoomRow::key_of(room), 5)).await?;
+        let rows = self.env.records.scan(Range::all(RoomRow::key_of(room), 5)).await?;
         if let Some(tombstone) = rows.iter().find(|row| row.key == RoomTombstone::key_of(room)) {
             return Ok((tombstone.stamp, RoomAccess::default()));
         }
@@ -47,7 +47,7 @@ impl Reader {
         };
         let mut custom = None;
         if settings.show_custom {
-            let stored = self.records.fetch::<RoomAppData>(RoomAppData::key_of(room)).await?;
+            let stored = self.env.records.fetch::<RoomAppData>(RoomAppData::key_of(room)).await?;
             // The data may have been written after a later event hid it.
             let is_still_shown = self.access_with_seq(room).await?.0 == seq;
             custom = stored.filter(|_| is_still_shown).and_then(|(data, _)| data.custom);
@@ -92,7 +92,19 @@ impl Reader {
     /// The names of the authors of the messages among `events`.
     pub(crate) async fn authors_of(&self, events: &[Event]) -> Result<Vec<Author>, Error> {
         let users: BTreeSet<UserId> = events.iter().filter(|event| event.body.is_message()).map(|event| event.user).collect();
-        read_authors(&*self.records, users).await
+        self.authors(users).await
+    }
+
+    /// Reads display names in one store call. Users without an account are omitted.
+    pub(crate) async fn authors(&self, users: impl IntoIterator<Item = UserId>) -> Result<Vec<Author>, Error> {
+        let (system, users): (Vec<UserId>, Vec<UserId>) = users.into_iter().partition(|user| *user == UserId::SYSTEM);
+        let system = system.first().map(|user| Author { user: *user, name: UserId::SYSTEM_NAME.to_owned() });
+        let ranges: Vec<Range> = users.into_iter().map(|user| Range::one(User::key_of(user))).collect();
+        if ranges.is_empty() {
+            return Ok(Vec::from_iter(system));
+        }
+        let author = |user: User| Author { user: user.id, name: if user.display.is_empty() { user.name } else { user.display } };
+        self.env.records.scan_all(ranges).await?.iter().flatten().map(|row| decode::<User>(row).map(author)).chain(system.map(Ok)).collect()
     }
 }
 
@@ -134,16 +146,4 @@ pub(crate) fn access_after(event: &Event) -> Option<RoomAccess> {
         EventBody::RoomDeleted { .. } => Some(RoomAccess::default()),
         _ => None,
     }
-}
-
-/// Reads display names in one store call. Users without an account are omitted.
-pub(crate) async fn read_authors(records: &dyn Records, users: impl IntoIterator<Item = UserId>) -> Result<Vec<Author>, Error> {
-    let (system, users): (Vec<UserId>, Vec<UserId>) = users.into_iter().partition(|user| *user == UserId::SYSTEM);
-    let system = system.first().map(|user| Author { user: *user, name: UserId::SYSTEM_NAME.to_owned() });
-    let ranges: Vec<Range> = users.into_iter().map(|user| Range::one(User::key_of(user))).collect();
-    if ranges.is_empty() {
-        return Ok(Vec::from_iter(system));
-    }
-    let author = |user: User| Author { user: user.id, name: if user.display.is_empty() { user.name } else { user.display } };
-    records.scan_all(ranges).await?.iter().flatten().map(|row| decode::<User>(row).map(author)).chain(system.map(Ok)).collect()
 }

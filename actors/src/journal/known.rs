@@ -79,7 +79,7 @@ pub(crate) struct Ticket {
 }
 
 /// Shared by all slots. It is accessed only under the lock of the room's tail.
-pub(crate) struct KnownRooms(Cache<RoomId, (u64, KnownRoom)>);
+pub struct KnownRooms(Cache<RoomId, (u64, KnownRoom)>);
 
 impl Default for KnownRooms {
     fn default() -> Self {

@@ -27,14 +27,17 @@ mod mailbox;
 mod memberships;
 mod room_tail;
 mod tail;
+mod tails;
 mod view;
 
 pub use block::weight;
 pub use budget::TailBudget;
 pub use commits::{BatchListener, CommitListener, Commits};
-pub(crate) use known::{KnownRoom, KnownRooms, Ticket};
+pub use known::KnownRooms;
+pub(crate) use known::{KnownRoom, Ticket};
 pub use mailbox::{SlotMessage, Submitter};
 pub use memberships::{LISTED_USERS_MAX, MembershipChange, Memberships, SlotSet, for_each_change};
 pub use tail::Tail;
+pub use tails::Tails;
 pub use view::View;
 pub(crate) use view::changes_summary;

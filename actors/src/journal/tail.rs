@@ -33,8 +33,7 @@ pub struct Tail {
     slot: SlotId,
     memberships: Arc<Memberships>,
     budget: Arc<TailBudget>,
-    /// Unset in a reader that belongs to no node.
-    pub(crate) known_rooms: OnceLock<Arc<KnownRooms>>,
+    known_rooms: Option<Arc<KnownRooms>>,
     /// Lets concurrent ownership confirmations share one store call.
     confirmation_lock: tokio::sync::Mutex<()>,
     /// See [`Self::take_reported`].
@@ -80,14 +79,14 @@ impl Inner {
 }
 
 impl Tail {
-    pub fn new(slot: SlotId, memberships: Arc<Memberships>, budget: Arc<TailBudget>) -> Self {
+    pub(super) fn new(slot: SlotId, memberships: Arc<Memberships>, budget: Arc<TailBudget>, known_rooms: Option<Arc<KnownRooms>>) -> Self {
         Self {
             inner: RwLock::default(),
             progress: Notify::new(),
             slot,
             memberships,
             budget,
-            known_rooms: OnceLock::new(),
+            known_rooms,
             confirmation_lock: tokio::sync::Mutex::default(),
             reported: Mutex::default(),
             projection_failure: LastFailure::default(),
@@ -172,7 +171,7 @@ impl Tail {
     /// Returns the room's cached head if the slot is served under this grant, and the generation to pass to `cache_head`.
     pub fn head(&self, room: RoomId, grant: u64) -> (Option<u64>, u64) {
         let inner = self.inner.read();
-        let head = inner.heads.get(room).or_else(|| Some(self.known_rooms.get()?.get(room, inner.tenure)?.view?.head));
+        let head = inner.heads.get(room).or_else(|| Some(self.known_rooms.as_ref()?.get(room, inner.tenure)?.view?.head));
         (head.filter(|_| inner.grant == Some(grant)), inner.heads.generation())
     }
     /// Caches a head that was read from the store after `head` returned `generation`.
@@ -186,7 +185,7 @@ impl Tail {
     /// Returns what is remembered of the room, if the slot is served under this grant.
     pub(crate) fn known(&self, room: RoomId, grant: u64) -> Option<KnownRoom> {
         let inner = self.inner.read();
-        self.known_rooms.get().filter(|_| inner.grant == Some(grant))?.get(room, inner.tenure)
+        self.known_rooms.as_ref().filter(|_| inner.grant == Some(grant))?.get(room, inner.tenure)
     }
     /// Returns `None` unless the slot is served under this grant.
     pub(crate) fn ticket(&self, room: RoomId, grant: u64) -> Option<Ticket> {
@@ -196,7 +195,7 @@ impl Tail {
     /// Remembers the result of a read that began after `ticket` was taken, unless it may be outdated.
     pub(crate) fn remember(&self, room: RoomId, ticket: Ticket, change: impl FnOnce(&mut KnownRoom)) {
         let inner = self.inner.read();
-        if let Some(known_rooms) = self.known_rooms.get().filter(|_| inner.ticket(room) == ticket) {
+        if let Some(known_rooms) = self.known_rooms.as_ref().filter(|_| inner.ticket(room) == ticket) {
             known_rooms.update(room, ticket.tenure, change);
         }
     }
@@ -204,7 +203,7 @@ impl Tail {
     pub(crate) fn forget_known(&self, room: RoomId) {
         let mut inner = self.inner.write();
         inner.heads.ignore_lookups();
-        if let Some(known_rooms) = self.known_rooms.get() {
+        if let Some(known_rooms) = &self.known_rooms {
             known_rooms.remove(room);
         }
     }
@@ -212,7 +211,7 @@ impl Tail {
     pub(crate) fn forget(&self, room: RoomId) {
         let mut inner = self.inner.write();
         inner.tenure += 1;
-        if let Some(known_rooms) = self.known_rooms.get() {
+        if let Some(known_rooms) = &self.known_rooms {
             known_rooms.remove(room);
         }
     }
@@ -284,7 +283,7 @@ impl Tail {
             inner.heads.raise(event.room, event.seq);
             inner.rooms.entry(event.room).or_default().push(event);
         }
-        if let Some(known_rooms) = self.known_rooms.get() {
+        if let Some(known_rooms) = &self.known_rooms {
             known_rooms.apply(inner.tenure, &events);
         }
         inner.upto = inner.upto.max(block);
@@ -379,7 +378,7 @@ mod tests {
 
     #[test]
     fn tail_is_readable_only_under_the_grant_that_opened_it() {
-        let (tail, room) = (Tail::new(SlotId(0), Arc::default(), Arc::default()), RoomId::default());
+        let (tail, room) = (Tail::new(SlotId(0), Arc::default(), Arc::default(), None), RoomId::default());
         assert_eq!(tail.room_events(room, 7), None);
         tail.open(7, 0, Vec::new());
         assert_eq!((tail.room_events(room, 7), tail.room_events(room, 8)), (Some(Vec::new()), None));
@@ -398,8 +397,7 @@ mod tests {
         }
         let room = RoomId::from_bytes([0; 16]);
         let is_remembered = |meanwhile: &dyn Fn(&Tail)| {
-            let tail = Tail::new(SlotId(0), Arc::default(), Arc::default());
-            tail.known_rooms.get_or_init(Arc::default);
+            let tail = Tail::new(SlotId(0), Arc::default(), Arc::default(), Some(Arc::default()));
             tail.open(7, 0, Vec::new());
             let ticket = tail.ticket(room, 7).unwrap();
             meanwhile(&tail);
@@ -419,7 +417,7 @@ mod tests {
             let body = schema::EventBody::Erased;
             Arc::new(Event { room: RoomId::default(), seq, ordinal: 0, at: 0, user: Default::default(), cmid: Cmid::default(), body })
         };
-        let tail = Tail::new(SlotId(0), Arc::default(), Arc::default());
+        let tail = Tail::new(SlotId(0), Arc::default(), Arc::default(), None);
         tail.open(7, 3, vec![(4, vec![event(10)])]);
         let blocks = [(5, [11, 12]), (6, [11, 12]), (5, [10, 11]), (5, [11, 13])];
         assert_eq!(blocks.map(|(block, seqs)| tail.is_continued_by(block, &seqs.map(event))), [true, false, false, false]);

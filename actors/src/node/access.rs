@@ -12,7 +12,9 @@ use schema::{ErrorCode, RoomId, UserId};
 
 use super::Node;
 use crate::delivery::rpc::RpcHandler;
+use crate::env::NodeEnv;
 use crate::history::{Reader, View};
+use crate::journal::Tails;
 use crate::restrictions::RestrictionSource;
 use crate::room::policy::Policy;
 
@@ -85,6 +87,14 @@ impl Node {
     /// By slot. A grant changes whenever the slot's owner does.
     pub fn slot_grants(&self) -> Vec<u64> {
         self.services.env.ring.table().slots.iter().map(|slot| slot.grant).collect()
+    }
+
+    pub fn env(&self) -> &NodeEnv {
+        &self.services.env
+    }
+
+    pub fn tails(&self) -> &Tails {
+        &self.services.tails
     }
 
     /// Reads without a permission check.

@@ -33,14 +33,13 @@ impl Node {
 
     /// Fails for good once a slot is halted because the store has lost acknowledged events.
     pub fn check_journals(&self) -> Result<(), String> {
-        let reader = self.reader();
-        (0..reader.slots()).find_map(|slot| reader.slot_tail(SlotId(slot)).halt.get().cloned()).map_or(Ok(()), Err)
+        self.tails().as_slice().iter().find_map(|tail| tail.halt.get().cloned()).map_or(Ok(()), Err)
     }
 
     fn check_slots(&self, failure: fn(&Tail) -> Option<store::Error>) -> Result<(), String> {
         let reader = self.reader();
-        let served = (0..reader.slots()).map(SlotId).filter(|slot| reader.is_serving(*slot));
-        let mut failed = served.filter_map(|slot| Some((slot.0, failure(reader.slot_tail(slot))?)));
+        let served = (0..self.env().ring.slots()).map(SlotId).filter(|slot| reader.is_serving(*slot));
+        let mut failed = served.filter_map(|slot| Some((slot.0, failure(self.tails().slot(slot))?)));
         match (failed.next(), failed.count()) {
             (None, _) => Ok(()),
             (Some((slot, error)), 0) => Err(format!("failing for slot {slot}: {error}")),

@@ -26,14 +26,14 @@ pub struct Load {
 impl Node {
     pub fn load(&self) -> Load {
         let admission = &self.services.rooms.admission;
-        let reader = &self.services.reader;
+        let tails = &self.services.tails;
         Load {
             waiting_bytes: admission.node_bytes(),
             waiting_slot_bytes: admission.largest_slot_bytes(),
-            tail_bytes: reader.tail_budget().bytes(),
-            tail_slot_bytes: reader.largest_tail_bytes(),
-            appends_waiting: reader.tail_budget().waiting(),
-            page_cache_bytes: reader.cached_bytes(),
+            tail_bytes: tails.budget.bytes(),
+            tail_slot_bytes: tails.largest_bytes(),
+            appends_waiting: tails.budget.waiting(),
+            page_cache_bytes: self.services.reader.cached_bytes(),
         }
     }
 

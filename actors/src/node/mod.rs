@@ -32,10 +32,10 @@ use crate::config::Config;
 use crate::delivery::worker_queue::{Drain, WorkerCommand, WorkerQueue};
 use crate::env::NodeEnv;
 use crate::error::Error;
-use crate::history::project::Projector;
 use crate::journal::SlotMessage;
 use crate::node::services::Services;
 use crate::node::supervisor::Supervisor;
+use crate::projector::Projector;
 use crate::routing::Peers;
 use crate::session::SessionMessage;
 
@@ -101,12 +101,18 @@ impl Node {
         spawned.map_err(|error| Error::Slot { slot: 0, reason: error.to_string() })?;
         let router = services.env.router.clone();
         let projected = Box::new(move |slot: SlotId, block| drop(router.slot(slot).cast(SlotMessage::Projected(block))));
-        let reader = services.reader.clone();
-        let projector_wakeup = services.slot_context.projector_wakeup.clone();
-        let projector = Arc::new(Projector { reader, journal, projector_wakeup, config: Config::clone(&services.env.config), projected });
+        let projector = Arc::new(Projector {
+            env: services.env.clone(),
+            tails: services.tails.clone(),
+            reader: services.reader.clone(),
+            confirmations: services.confirmations.clone(),
+            journal,
+            wakeup: services.slot_context.projector_wakeup.clone(),
+            projected,
+        });
         tokio::spawn(projector.clone().run());
-        let reader = services.reader.clone();
-        tokio::spawn(async move { reader.commits().run().await });
+        let tails = services.tails.clone();
+        tokio::spawn(async move { tails.commits.run().await });
         tokio::spawn(services.relay.clone().run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::delivery::presence::outbox::run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::connect::disconnect::run(Arc::downgrade(&services.connector), services.env.config.offline_after));
@@ -134,7 +140,7 @@ impl Node {
 
     /// Sets the minimum time between a slot's appends, for a store on which each is expensive. The default is none.
     pub fn set_append_gap_ms(&self, gap_ms: u32) {
-        self.services.reader.commits().append_gap_ms.store(gap_ms, Ordering::Relaxed);
+        self.services.tails.commits.append_gap_ms.store(gap_ms, Ordering::Relaxed);
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.

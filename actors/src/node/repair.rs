@@ -20,8 +20,9 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::Node;
+use crate::env::NodeEnv;
 use crate::history::Reader;
-use crate::history::project::{Repair, RepairReport, StoredRoom};
+use crate::recovery::{Repair, RepairReport, StoredRoom};
 
 const SERVICE: &str = "room.repair";
 /// How long a poll waits for the result.
@@ -47,6 +48,7 @@ pub enum RepairStatus {
 }
 
 struct Repairs {
+    env: Arc<NodeEnv>,
     reader: Reader,
     journal: Arc<dyn Journal>,
     statuses: Mutex<HashMap<RepairRequest, watch::Receiver<RepairStatus>>>,
@@ -71,7 +73,8 @@ impl Node {
 
     pub(super) fn serve_repairs(&self) {
         let journal = self.projector.journal.clone();
-        let repairs = Arc::new(Repairs { reader: self.reader().clone(), journal, statuses: Mutex::default() });
+        let repairs =
+            Arc::new(Repairs { env: self.services.env.clone(), reader: self.reader().clone(), journal, statuses: Mutex::default() });
         self.set_rpc_handler(SERVICE, Box::new(move |rpc| repairs.clone().poll(rpc).boxed()));
     }
 }
@@ -120,7 +123,7 @@ impl Repairs {
     }
 
     async fn repair(&self, request: RepairRequest, status: &watch::Sender<RepairStatus>) -> Result<RepairReport, Error> {
-        let records = &*self.reader.records;
+        let records = &*self.env.records;
         let room = StoredRoom { records, slot: self.reader.slot(request.room), id: request.room };
         let end = self.end_of_history(room).await?;
         if end.seq == 0 {

@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 use store::Journal;
 use tokio::sync::Notify;
 
+use crate::confirmations::Confirmations;
 use crate::connect::Connector;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
@@ -15,6 +16,7 @@ use crate::delivery::subscribers::Subscribers;
 use crate::delivery::worker_queue::WorkerQueue;
 use crate::env::NodeEnv;
 use crate::history::Reader;
+use crate::journal::Tails;
 use crate::limits::admission::{Admission, AdmissionLimits};
 use crate::limits::shed::Shed;
 use crate::remote::Inbound;
@@ -28,6 +30,8 @@ use crate::telemetry::trace::Tracer;
 /// What the node facade and the supervisor call into.
 pub struct Services {
     pub env: Arc<NodeEnv>,
+    pub tails: Arc<Tails>,
+    pub confirmations: Arc<Confirmations>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
@@ -43,14 +47,12 @@ pub struct Services {
 
 impl Services {
     pub fn new(env: Arc<NodeEnv>, journal: Arc<dyn Journal>, worker_queues: Vec<WorkerQueue>) -> Self {
-        let NodeEnv { config, ring, peers, records, .. } = &*env;
+        let NodeEnv { config, ring, peers, .. } = &*env;
         let slots = ring.slots();
-        let reader = Reader::new(records.clone(), ring.clone())
-            .with_peers(peers.clone())
-            .with_known_rooms()
-            .with_page_cache(config.pages_bytes_max, config.cache.clone());
+        let tails = Arc::new(Tails::new(slots, Some(Arc::default())));
         // A standalone node owns all slots, so its reads need no ownership confirmation.
-        let reader = if peers.is_clustered() { reader.with_journal(journal.clone()) } else { reader };
+        let reader = Reader::new(env.clone(), tails.clone(), peers.is_clustered().then(|| journal.clone()));
+        let confirmations = Arc::new(Confirmations::new(env.clone()));
         let projector_wakeup = Arc::new(Notify::new());
         let limits = AdmissionLimits {
             room_requests_max: config.room_requests_max,
@@ -74,6 +76,8 @@ impl Services {
         });
         let sessions = Arc::new(Sessions {
             env: env.clone(),
+            tails: tails.clone(),
+            confirmations: confirmations.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             presence: presence.clone(),
@@ -97,6 +101,7 @@ impl Services {
         });
         let slot_context = Arc::new(SlotContext {
             env: env.clone(),
+            tails: tails.clone(),
             journal,
             reader: reader.clone(),
             subscribers: subscribers.clone(),
@@ -116,6 +121,8 @@ impl Services {
         });
         let inbound = Arc::new(Inbound {
             env: env.clone(),
+            tails: tails.clone(),
+            confirmations: confirmations.clone(),
             reader: reader.clone(),
             subscribers: subscribers.clone(),
             presence: presence.clone(),
@@ -137,6 +144,8 @@ impl Services {
         });
         Self {
             env,
+            tails,
+            confirmations,
             reader,
             subscribers,
             presence,

@@ -90,7 +90,7 @@ fn tick(ctx: &Arc<Inbound>) {
         peers.unreachable_owners.lock().tick(unreachable);
         rescan::schedule_users(ctx, incomplete);
         peers.received_changes.lock().expire(Instant::now().into_std());
-        if !ctx.reader.is_retrying_confirmations() {
+        if !ctx.confirmations.is_retrying() {
             rescan::retry_confirmations(ctx);
         }
     }

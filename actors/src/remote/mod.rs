@@ -22,6 +22,7 @@ use schema::peer::{FallbackRequest, FallbackResponse, PeerResponse};
 use schema::{LoginId, UserId};
 
 use crate::clock::now_ms;
+use crate::confirmations::Confirmations;
 use crate::connect::Connector;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
@@ -29,6 +30,7 @@ use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::Subscribers;
 use crate::env::NodeEnv;
 use crate::history::Reader;
+use crate::journal::Tails;
 use crate::room::Rooms;
 use crate::routing::PeerReceiver;
 use crate::session::Sessions;
@@ -58,6 +60,8 @@ type OnFallback = Box<dyn Fn(String, FallbackRequest) -> BoxFuture<'static, Fall
 /// Handles what other nodes send.
 pub struct Inbound {
     pub env: Arc<NodeEnv>,
+    pub tails: Arc<Tails>,
+    pub confirmations: Arc<Confirmations>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,

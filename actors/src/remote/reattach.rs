@@ -61,7 +61,7 @@ async fn repair_connections(ctx: &Arc<Inbound>, user: UserId, details: &Details)
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|entry| entry.room)));
     }
     let listed: HashSet<RoomId> = rooms.iter().map(|entry| entry.room).collect();
-    let excess = match excess_rooms(&ctx.reader, user, &rooms).await {
+    let excess = match excess_rooms(&ctx.connector, user, &rooms).await {
         // Only a new connection is refused for having too many rooms.
         Err(refusal) if refusal.code == ErrorCode::TooLong => HashSet::new(),
         result => result.map_err(|refusal| refusal.code)?,

@@ -12,7 +12,7 @@ use store::locks::NodeMutex;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::history::Mark;
+use crate::confirmations::Mark;
 use crate::remote::Inbound;
 use crate::routing::{UnconfirmedChanges, unread_flag_removal};
 
@@ -78,10 +78,10 @@ pub(super) fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> b
 
 /// Sends this node's unconfirmed changes again, if it has any.
 pub fn retry_confirmations(ctx: &Arc<Inbound>) -> Option<JoinHandle<()>> {
-    let ctx = ctx.reader.has_unconfirmed_changes().then(|| ctx.clone())?;
+    let ctx = ctx.confirmations.has_unconfirmed_changes().then(|| ctx.clone())?;
     Some(tokio::spawn(async move {
         let local = ctx.clone();
-        ctx.reader.retry_confirmations(move |unconfirmed: &UnconfirmedChanges| confirm(&local, unconfirmed)).await;
+        ctx.confirmations.retry(move |unconfirmed: &UnconfirmedChanges| confirm(&local, unconfirmed)).await;
     }))
 }
 
@@ -135,7 +135,7 @@ impl Rescans {
 async fn read_marks(ctx: &Arc<Inbound>) -> bool {
     let now = Instant::now();
     while let Some(node) = ctx.rescans.take_due_peer(now) {
-        let is_marked = match ctx.reader.marks_of(node).await {
+        let is_marked = match ctx.confirmations.marks_of(node).await {
             Ok(marks) => ctx.rescans.record_marks(node, marks),
             Err(store::Error::Unknown(_)) => {
                 ctx.rescans.0.lock().peers.insert(node, now);

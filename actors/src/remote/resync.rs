@@ -30,7 +30,7 @@ pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
 /// Resends the matching users' unprojected membership changes to their session owners.
 fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool) {
     // The tail of a slot that has just moved away may be outdated. Its new owner sends the changes.
-    let changes = ctx.reader.memberships().matching(filter).into_iter().filter(|(_, (room, ..))| ctx.reader.owner(*room).is_none());
+    let changes = ctx.tails.memberships.matching(filter).into_iter().filter(|(_, (room, ..))| ctx.reader.owner(*room).is_none());
     changes.for_each(|(user, change)| ctx.sessions.notify_membership(user, change));
 }
 

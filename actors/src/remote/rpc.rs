@@ -10,6 +10,7 @@ use schema::{Event, RoomId, SlotId, UserId};
 use tokio::time::Instant;
 
 use crate::history::{ALL_MESSAGES, Confirmation, Reader};
+use crate::journal::Tails;
 use crate::remote::Inbound;
 use crate::routing::FRAME_BYTES;
 use crate::session::Attachment;
@@ -41,7 +42,7 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
             receipts.truncate(RECEIPTS_MAX);
             PeerResponse::Receipts { receipts }
         }
-        PeerRequest::HandOver { slot } => serve_handover(&ctx.reader, slot),
+        PeerRequest::HandOver { slot } => serve_handover(&ctx.tails, slot),
         PeerRequest::Sessions { slot, grant } => crate::session::ownership::serve_handover(&ctx.sessions, slot, grant).await,
         PeerRequest::Memberships { user, others } => serve_memberships(ctx, from, user, others),
         // With an older table, this node would not know where the caller's slots have moved.
@@ -115,7 +116,7 @@ fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<User
     // The table is read first, so that the served slots and the user list are at least as new as it is.
     let table = ctx.env.ring.table();
     let local_node = ctx.env.ring.node();
-    let (mut others, served, changed_users) = ctx.reader.memberships().for_users_with_listing(others.into_iter().chain([user]));
+    let (mut others, served, changed_users) = ctx.tails.memberships.for_users_with_listing(others.into_iter().chain([user]));
     let changes = others.pop().unwrap_or_default();
     let mut total = 0;
     let fitting = others.iter().take_while(|changes| {
@@ -148,11 +149,8 @@ async fn serve_view(ctx: &Inbound, room: RoomId, table: u64) -> PeerResponse {
 }
 
 /// Returns what a slot's previous owner reports to the new one.
-pub fn serve_handover(reader: &Reader, slot: SlotId) -> PeerResponse {
-    if slot.0 >= reader.slots() {
-        return PeerResponse::NotOwner;
-    }
-    reader.slot_tail(slot).handover_state()
+pub fn serve_handover(tails: &Tails, slot: SlotId) -> PeerResponse {
+    tails.as_slice().get(usize::from(slot.0)).map_or(PeerResponse::NotOwner, |tail| tail.handover_state())
 }
 
 fn tail_page(tail: &[Arc<Event>], after: u64) -> PeerResponse {

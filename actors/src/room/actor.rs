@@ -153,7 +153,7 @@ impl Actor for RoomActor {
             if let Some(dormant) = state.ctx.memory.dormant.take(state.room, ticket) {
                 break Some(dormant);
             }
-            match load::load_room(&state.ctx.reader, state.room).await {
+            match load::load_room(&state.ctx.reader, &*state.ctx.env.records, state.room).await {
                 Ok(loaded) => break loaded,
                 Err(error) if tries >= LOAD_RETRIES_MAX => {
                     state.ctx.reader.report_damage(state.room, &error);
@@ -335,7 +335,7 @@ impl State {
         let room = self.room;
         let myself = myself.clone();
         tokio::spawn(async move {
-            let fact = facts::fetch_fact(&ctx.reader, room, need).await.map_err(code_of);
+            let fact = facts::fetch_fact(&ctx.reader, &*ctx.env.records, room, need).await.map_err(code_of);
             let _ = myself.cast(RoomMessage::Fetched { token, fact });
         });
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use schema::record::{DroppedRequests, RequestKey, User};
 use schema::{Cmid, Event, RoomId};
-use store::RecordsExt;
+use store::{Records, RecordsExt};
 
 use super::core::{Fact, Need};
 use crate::history::{Confirmation, Reader};
@@ -19,7 +19,7 @@ fn moved_error() -> store::Error {
 const MOVED_WAIT: Duration = Duration::from_secs(2);
 const SEARCH_CHUNK_EVENTS: u64 = 500;
 
-pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fact, store::Error> {
+pub async fn fetch_fact(reader: &Reader, records: &dyn Records, room: RoomId, need: Need) -> Result<Fact, store::Error> {
     match need {
         Need::WorkspaceMembers { workspace, users } => {
             // A negative result causes a permanent rejection, so it needs a fresh ownership confirmation by the workspace's owner.
@@ -46,9 +46,9 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
             let author = event.filter(|e| e.body.is_message()).map(|e| e.user);
             Ok(Fact::Target { seq, author, is_silent })
         }
-        Need::Reactions { target, user } => Ok(Fact::Reactions(super::reactions::of_user(reader, room, target, user).await?)),
+        Need::Reactions { target, user } => Ok(Fact::Reactions(super::reactions::of_user(reader, records, room, target, user).await?)),
         Need::Accounts { users } => {
-            let known = try_join_all(users.iter().map(|user| reader.records.get(User::key_of(*user)))).await?.iter().all(Option::is_some);
+            let known = try_join_all(users.iter().map(|user| records.get(User::key_of(*user)))).await?.iter().all(Option::is_some);
             Ok(Fact::Accounts { users, known })
         }
         Need::Search { upto, user, cmid, by_key: true, .. } => {
@@ -57,7 +57,7 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
             if found.is_some() {
                 return Ok(Fact::Searched { upto, found, prev_found: false });
             }
-            let row = reader.records.fetch::<RequestKey>(RequestKey::key_of(room, user, cmid)).await?;
+            let row = records.fetch::<RequestKey>(RequestKey::key_of(room, user, cmid)).await?;
             let found = match row {
                 // Below the floor the event is a placeholder, which has only its position.
                 Some((RequestKey { seq, at, .. }, _)) => {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use schema::record::{MemberRow, RoomAccessRow, RoomEncryption, RoomFloor, RoomHead, RoomRow, RoomTombstone, SettingsRow};
 use schema::{Event, RoomId, UserId};
 use store::records::decode;
-use store::{Range, RecordsExt, Row};
+use store::{Range, Records, RecordsExt, Row};
 use tokio::time::{Instant, timeout_at};
 
 use super::recent::{EVICTED_AGE_MS, EVICTED_MAX};
@@ -26,7 +26,7 @@ const INDEX_TIMEOUT: Duration = Duration::from_secs(2);
 const MEMBERS_PAGE: usize = 1_000;
 
 /// The room's state up to its applied head. A room that does not exist yet has head 0. `None`: this node does not serve it.
-pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, store::Error> {
+pub async fn load_room(reader: &Reader, records: &dyn Records, room: RoomId) -> Result<Option<State>, store::Error> {
     let mut state = State::default();
     let Some(tail) = reader.local_tail(room) else { return Ok(None) };
     if let Some(state) = reader.take_handover(room).and_then(|(snapshot, head)| State::from_snapshot(snapshot, &tail, head)) {
@@ -38,7 +38,7 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     let rows = [SettingsRow::key_of(room), RoomHead::key_of(reader.slot(room), room)].map(Range::one);
     // The room's row is followed by its tombstone, encryption marker, floor and viewer policy, where it has them.
     let rows = [Range::all(RoomRow::key_of(room), 5)].into_iter().chain(rows).chain([members_range(room)]).collect();
-    let found = reader.records.scan_all(rows).await?;
+    let found = records.scan_all(rows).await?;
     let [row, settings, head, page] = &found[..] else {
         return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
     };
@@ -52,7 +52,7 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     state.floor = floor.map(decode::<RoomFloor>).transpose()?.map_or(0, |floor| floor.through);
     state.kind = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()?.map(|row| row.kind);
     state.settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
-    load_members(reader, room, page, &mut state).await?;
+    load_members(records, room, page, &mut state).await?;
     let stored = head.first().map(decode::<RoomHead>).transpose()?.map_or(0, |row| row.head);
     let head = tail.last().map_or(stored, |event| event.seq.max(stored));
     // Serving the room would use its seqs again.
@@ -110,7 +110,7 @@ fn members_range(room: RoomId) -> Range {
 }
 
 /// `page` is the first page of member rows.
-async fn load_members(reader: &Reader, room: RoomId, page: &[Row], state: &mut State) -> Result<(), store::Error> {
+async fn load_members(records: &dyn Records, room: RoomId, page: &[Row], state: &mut State) -> Result<(), store::Error> {
     let mut page = page.iter().map(decode).collect::<Result<Vec<MemberRow>, _>>()?;
     loop {
         for row in &page {
@@ -118,7 +118,7 @@ async fn load_members(reader: &Reader, room: RoomId, page: &[Row], state: &mut S
         }
         let Some(last) = page.last().filter(|_| page.len() == MEMBERS_PAGE) else { return Ok(()) };
         let from = [last.user.as_bytes().as_slice(), &[0]].concat();
-        page = reader.records.list::<MemberRow>(members_range(room).from(from)).await?.into_iter().map(|(row, _)| row).collect();
+        page = records.list::<MemberRow>(members_range(room).from(from)).await?.into_iter().map(|(row, _)| row).collect();
     }
 }
 

@@ -7,7 +7,7 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::emoji::{same, without_selectors};
 use schema::record::Annotation;
 use schema::{Cmid, Event, EventBody, RoomId, UserId};
-use store::{Range, RecordsExt};
+use store::{Range, Records, RecordsExt};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
@@ -24,12 +24,18 @@ pub fn canonical_emoji(emoji: &str) -> Option<&'static str> {
 }
 
 /// Each reaction that the user has added to or removed from the message, and whether it is on.
-pub(super) async fn of_user(reader: &Reader, room: RoomId, target: u64, user: UserId) -> Result<Vec<(String, bool)>, store::Error> {
+pub(super) async fn of_user(
+    reader: &Reader,
+    records: &dyn Records,
+    room: RoomId,
+    target: u64,
+    user: UserId,
+) -> Result<Vec<(String, bool)>, store::Error> {
     // The tail is read first, because projection moves events from it to the store.
     let tail = reader.tail_outline(room).await?;
     let prefix = Annotation::key_of(room, target, &[b"r", user.as_bytes().as_slice()].concat());
     let range = Range::all(prefix.clone(), SPELLINGS_MAX).to([&prefix.sort[..], &[u8::MAX]].concat()).from(prefix.sort);
-    let mut stored = reader.records.list::<Annotation>(range).await?;
+    let mut stored = records.list::<Annotation>(range).await?;
     stored.sort_by_key(|(Annotation(event), _)| event.seq);
     let events = stored.iter().map(|(Annotation(event), _)| event).chain(tail.iter().map(|event| &**event));
     let reactions = events.filter_map(|event| match &event.body {

@@ -64,7 +64,7 @@ impl Sessions {
             return self.confirm_grant(user, grant).await;
         }
         // The marker is acknowledged even if its message is still on its way, so that message must not clear a later unread flag.
-        let confirmed = self.reader.confirm_change(marker_change(user, room, marker.seq));
+        let confirmed = self.confirmations.confirm_change(marker_change(user, room, marker.seq));
         match try_join(confirmed, self.env.records.fetch::<DraftRow>(DraftRow::key_of(user, room))).await? {
             (_, Some((DraftRow { unread_from: Some(_), .. }, _))) => self.clear_unread_flag(user, room).await,
             _ => Ok(()),
@@ -72,7 +72,7 @@ impl Sessions {
     }
 
     async fn clear_unread_flag(&self, user: UserId, room: RoomId) -> Result<(), Error> {
-        let is_confirmed = self.reader.confirm_change(unread_flag_removal(user, room)).await?;
+        let is_confirmed = self.confirmations.confirm_change(unread_flag_removal(user, room)).await?;
         is_confirmed.then_some(()).ok_or_else(|| Error::Unknown("the session's owner is unreachable".into()))
     }
 
@@ -104,7 +104,7 @@ impl Sessions {
             return self.confirm_grant(user, grant).await;
         }
         if self.env.router.session_owner(user).is_some() {
-            return self.reader.confirm_change(unannounced_change(user)).await.map(drop);
+            return self.confirmations.confirm_change(unannounced_change(user)).await.map(drop);
         }
         let grant = self.env.router.session_grant(user);
         self.invalidate_cached_updates(user, true);

@@ -7,13 +7,14 @@ use schema::peer::{PeerMessage, ReadMarker, SessionRoom, UserChange};
 use schema::{ClientEvent, ConnectionId, ErrorCode, Event, RoomId, UserId};
 use tokio::sync::oneshot;
 
+use crate::confirmations::Confirmations;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::subscribers::Subscribers;
 use crate::env::NodeEnv;
 use crate::error::code_of;
 use crate::history::{Confirmation, Reader};
-use crate::journal::{SlotMessage, for_each_change};
+use crate::journal::{SlotMessage, Tails, for_each_change};
 use crate::routing::directory::{Directory, SendOutcome};
 use crate::session::core::Input;
 use crate::session::ownership::SessionOwnership;
@@ -24,6 +25,8 @@ use crate::telemetry::metrics::metrics;
 /// This node's sessions, active or cached. Each session actor holds one pointer to it.
 pub struct Sessions {
     pub env: Arc<NodeEnv>,
+    pub tails: Arc<Tails>,
+    pub confirmations: Arc<Confirmations>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
@@ -59,7 +62,7 @@ impl Sessions {
             return self.env.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered });
         }
         // A session that activates for this finds the marker already stored, and would not report it.
-        self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
+        self.tails.commits.notify(|listener| listener.marker_moved(user, room, seq));
         let input =
             if is_resend { Input::ResentMarker { room, marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
         self.send_to_session(user, SessionMessage::Event(input));

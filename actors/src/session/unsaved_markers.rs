@@ -61,7 +61,7 @@ impl Sessions {
         // The marker is acknowledged, so it must not be dropped. The users' memberships limit the number.
         self.background_saves.markers.add((user, room), UnsavedMarker { marker, grant, since: Instant::now() }, usize::MAX);
         self.delivery.send_unless_concealed(room, user, marker.seq, marker.delivered);
-        self.reader.commits().notify(|listener| listener.marker_moved(user, room, marker.seq));
+        self.tails.commits.notify(|listener| listener.marker_moved(user, room, marker.seq));
     }
 
     pub(super) fn unsaved_markers_of(&self, user: UserId) -> Vec<(RoomId, ReadMarker)> {

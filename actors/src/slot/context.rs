@@ -11,6 +11,7 @@ use tokio::sync::Notify;
 use crate::delivery::subscribers::Subscribers;
 use crate::env::NodeEnv;
 use crate::history::Reader;
+use crate::journal::Tails;
 use crate::room::Rooms;
 use crate::session::Sessions;
 use crate::telemetry::hot::HotRooms;
@@ -18,6 +19,7 @@ use crate::telemetry::hot::HotRooms;
 /// Shared by all slot actors of a node.
 pub struct SlotContext {
     pub env: Arc<NodeEnv>,
+    pub tails: Arc<Tails>,
     pub journal: Arc<dyn Journal>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,

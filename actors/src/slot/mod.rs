@@ -26,8 +26,5 @@
 pub mod actor;
 mod context;
 
-pub use crate::journal::{
-    LISTED_USERS_MAX, MembershipChange, Memberships, SlotMessage, SlotSet, Tail, TailBudget, core, for_each_change, weight,
-};
 pub use actor::SlotActor;
 pub(crate) use context::SlotContext;

@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use crate::support::TestCluster;
 
-const LINK_BYTES_MAX: usize = 2 * actors::peer::FRAME_BYTES - 1_024;
+const LINK_BYTES_MAX: usize = 2 * actors::routing::FRAME_BYTES - 1_024;
 
 /// Stores groups in which `user` has a draft. Their IDs are below those of created rooms, and the nth was last active at time n.
 async fn seed_rooms(cluster: &TestCluster, user: UserId, count: u64) {

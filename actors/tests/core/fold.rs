@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use actors::PageQuery;
 use actors::history::Reader;
-use actors::project::Projector;
 use cluster::{NodeId, Ring, Table};
 use proptest::prelude::*;
 use schema::event::{Member, Message};
@@ -15,6 +14,7 @@ use store::SimStore;
 use uuid::Uuid;
 
 use crate::core::run_to_completion;
+use crate::support::TestReader;
 
 const ROOM: RoomId = RoomId::from_bytes([9; 16]);
 
@@ -57,22 +57,15 @@ fn events(actions: &[(u8, u8, u8)]) -> Vec<Event> {
 fn reader(events: &[Event], projected: usize) -> Reader {
     let store = SimStore::default();
     let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 1)));
-    let reader = Reader::new(Arc::new(store.clone()), ring);
-    let tail = reader.slot_tail(reader.slot(ROOM)).clone();
+    let node = TestReader::new(Arc::new(store.clone()), ring, Arc::default());
+    let tail = node.tail_of(ROOM);
     tail.open(1, 0, Vec::new());
     let push = |events: &[Event]| events.iter().for_each(|e| tail.push(e.seq, vec![Arc::new(e.clone())]));
     push(&events[..projected]);
-    let (journal, wakeup) = (Arc::new(store), Arc::default());
-    let projector = Projector {
-        reader: reader.clone(),
-        journal,
-        projector_wakeup: wakeup,
-        config: actors::Config { slots: 1, ..actors::Config::default() },
-        projected: Box::new(|_, _| ()),
-    };
+    let projector = node.projector(Arc::new(store), |_, _| {});
     run_to_completion(projector.flush()).unwrap();
     push(&events[projected..]);
-    reader
+    node.reader
 }
 
 /// Returns the messages `from..=to` of a fold. A deleted message keeps only its `deleted` flag.

@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::Config;
-use actors::history::Reader;
-use actors::project::Projector;
+use actors::journal::Tails;
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
 use schema::event::Message;
@@ -16,6 +14,7 @@ use store::sim::{Fault, SimStore};
 use uuid::Uuid;
 
 use crate::core::run_to_completion;
+use crate::support::TestReader;
 
 /// Projects slots with these numbers of 100-event blocks. Returns each (slot, watermark) in the order reached.
 fn watermarks(blocks: &[u64]) -> Vec<(u16, u64)> {
@@ -27,31 +26,25 @@ fn watermarks_with_refill(blocks: &[u64], more: u64) -> Vec<(u16, u64)> {
     let store = SimStore::default();
     let slots = blocks.len() as u16;
     let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, slots)));
-    let reader = Reader::new(Arc::new(store.clone()), ring);
-    let push = |reader: &Reader, slot: SlotId, block: u64| {
-        reader.slot_tail(slot).push(block, (0..100).map(|n| event(slot, (block - 1) * 100 + n + 1)).collect());
+    let node = TestReader::new(Arc::new(store.clone()), ring, Arc::default());
+    let push = |tails: &Tails, slot: SlotId, block: u64| {
+        tails.slot(slot).push(block, (0..100).map(|n| event(slot, (block - 1) * 100 + n + 1)).collect());
     };
     for (slot, blocks) in (0..slots).map(SlotId).zip(blocks) {
-        (1..=*blocks).for_each(|block| push(&reader, slot, block));
+        (1..=*blocks).for_each(|block| push(&node.tails, slot, block));
     }
     let order = Arc::new(Mutex::new(Vec::new()));
-    let (recorded, refilled, first_blocks) = (order.clone(), reader.clone(), blocks[0]);
+    let (recorded, refilled, first_blocks) = (order.clone(), node.tails.clone(), blocks[0]);
     let pushed = Mutex::new(first_blocks);
-    let projected = Box::new(move |slot: SlotId, block: u64| {
+    let projected = move |slot: SlotId, block: u64| {
         recorded.lock().push((slot.0, block));
         let mut pushed = pushed.lock();
         while slot == SlotId(0) && *pushed < first_blocks + block.min(more) {
             *pushed += 1;
             push(&refilled, slot, *pushed);
         }
-    });
-    let projector = Projector {
-        reader,
-        journal: Arc::new(store),
-        projector_wakeup: Arc::default(),
-        config: Config { slots, ..Config::default() },
-        projected,
     };
+    let projector = node.projector(Arc::new(store), projected);
     run_to_completion(projector.flush()).unwrap();
     order.lock().clone()
 }
@@ -93,11 +86,9 @@ fn room_head_is_written_after_all_other_rows() {
         Fault::None
     });
     let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 1)));
-    let reader = Reader::new(Arc::new(store.clone()), ring);
-    reader.slot_tail(SlotId(0)).push(1, (1..=200).map(|seq| event(SlotId(0), seq)).collect());
-    let config = Config { slots: 1, ..Config::default() };
-    let projector =
-        Projector { reader, journal: Arc::new(store), projector_wakeup: Arc::default(), config, projected: Box::new(|_, _| {}) };
+    let node = TestReader::new(Arc::new(store.clone()), ring, Arc::default());
+    node.tails.slot(SlotId(0)).push(1, (1..=200).map(|seq| event(SlotId(0), seq)).collect());
+    let projector = node.projector(Arc::new(store), |_, _| {});
     run_to_completion(projector.flush()).unwrap();
     let calls = tables.lock();
     let is_head = |table: &record::Table| *table == record::Table::RoomHeads;
@@ -116,13 +107,11 @@ fn a_round_writes_history_in_key_order_and_one_head_per_room() {
         Fault::None
     });
     let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 1)));
-    let reader = Reader::new(Arc::new(store.clone()), ring);
+    let node = TestReader::new(Arc::new(store.clone()), ring, Arc::default());
     // Two rooms alternate in one slot.
     let events: Vec<Arc<Event>> = (1..=200).flat_map(|seq| [event(SlotId(1), seq), event(SlotId(0), seq)]).collect();
-    reader.slot_tail(SlotId(0)).push(1, events.clone());
-    let config = Config { slots: 1, ..Config::default() };
-    let projector =
-        Projector { reader, journal: Arc::new(store), projector_wakeup: Arc::default(), config, projected: Box::new(|_, _| {}) };
+    node.tails.slot(SlotId(0)).push(1, events.clone());
+    let projector = node.projector(Arc::new(store), |_, _| {});
     run_to_completion(projector.flush()).unwrap();
 
     let mut expected: Vec<Write> = events.iter().map(|event| Write::put(&record::HistoryRow(Event::clone(event)), event.seq)).collect();

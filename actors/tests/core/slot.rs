@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::slot::core::{Core, Effect, Input, TailLimits};
+use actors::journal::core::{Core, Effect, Input, TailLimits};
 use schema::block::Block;
 use schema::event::Message;
 use schema::{Cmid, Event, EventBody, RoomId, SlotId, UserId};

@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::history::{Confirmation, Reader, View};
-use actors::peer::{PeerTransport, Peers, serve_excerpt};
+use actors::journal::Tails;
+use actors::remote::serve_excerpt;
+use actors::routing::{PeerTransport, Peers};
 use actors::subscribers::Subscribers;
 use actors::worker_queue::WorkerQueue;
 use bytes::Bytes;
@@ -17,7 +19,7 @@ use schema::wire::to_msgpack;
 use schema::{Event, EventBody, RoomId};
 use tokio::sync::Notify;
 
-use crate::support::{TestNode, connection_id, user};
+use crate::support::{TestNode, TestReader, connection_id, user};
 
 const LOCAL: NodeId = NodeId(1);
 const OWNER: NodeId = NodeId(2);
@@ -49,6 +51,7 @@ struct SubscriberNode {
     fixture: TestNode,
     room: RoomId,
     reader: Reader,
+    tails: Arc<Tails>,
     ring: Arc<Ring>,
     subscribers: Subscribers,
     tail_requested: Arc<Notify>,
@@ -69,9 +72,9 @@ async fn subscriber_node() -> SubscriberNode {
     let (tail_requested, sent, peers) = (Arc::new(Notify::new()), Arc::<AtomicU64>::default(), Arc::<Peers>::default());
     peers.set_transport(Arc::new(FakeOwner { broadcast_head: 2, tail_requested: tail_requested.clone(), sent: sent.clone() }));
     let ring = Arc::new(Ring::new(LOCAL, table(2, OWNER)));
-    let reader = Reader::new(Arc::new(fixture.store.clone()), ring.clone()).with_peers(peers.clone());
+    let TestReader { reader, tails, .. } = TestReader::new(Arc::new(fixture.store.clone()), ring.clone(), peers.clone());
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], peers);
-    SubscriberNode { fixture, room, reader, ring, subscribers, tail_requested, sent }
+    SubscriberNode { fixture, room, reader, tails, ring, subscribers, tail_requested, sent }
 }
 
 impl SubscriberNode {
@@ -80,8 +83,9 @@ impl SubscriberNode {
         Arc::new(Event { room: self.room, seq: 2, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body })
     }
     async fn first_view(&self) -> View {
-        let reader = Reader::new(Arc::new(self.fixture.store.clone()), Arc::new(Ring::new(LOCAL, table(1, LOCAL))));
-        reader.slot_tail(reader.slot(self.room)).open(1, 0, Vec::new());
+        let ring = Arc::new(Ring::new(LOCAL, table(1, LOCAL)));
+        let TestReader { reader, tails, .. } = TestReader::new(Arc::new(self.fixture.store.clone()), ring, Arc::default());
+        tails.slot(reader.slot(self.room)).open(1, 0, Vec::new());
         reader.view(self.room).await.unwrap().unwrap()
     }
     async fn join(&self, index: u32) -> u64 {
@@ -121,13 +125,13 @@ async fn join_after_a_takeover_waits_for_missed_events() {
     let third = Arc::new(Event { seq: 3, at: 3, ..(*node.second_event()).clone() });
     assert!(node.ring.update(table(3, LOCAL)));
     node.subscribers.resubscribe(&node.reader, &|_| true);
-    node.reader.slot_tail(node.reader.slot(node.room)).open(3, 0, vec![(1, vec![node.second_event(), third.clone()])]);
+    node.tails.slot(node.reader.slot(node.room)).open(3, 0, vec![(1, vec![node.second_event(), third.clone()])]);
     let broadcast = async {
         for _ in 0..10 {
             tokio::task::yield_now().await;
         }
         node.subscribers.broadcast(node.room, &[third]);
-        node.reader.slot_tail(node.reader.slot(node.room)).mark_caught_up(3);
+        node.tails.slot(node.reader.slot(node.room)).mark_caught_up(3);
     };
     assert_eq!(tokio::join!(node.join(2), broadcast).0, 3);
 }
@@ -136,7 +140,7 @@ async fn join_after_a_takeover_waits_for_missed_events() {
 async fn room_is_caught_up_only_under_the_current_grant() {
     let node = subscriber_node().await;
     node.subscribe().await;
-    let tail = node.reader.slot_tail(node.reader.slot(node.room));
+    let tail = node.tails.slot(node.reader.slot(node.room));
     assert!(node.ring.update(table(3, LOCAL)));
     tail.open(3, 0, Vec::new());
     assert!(!node.reader.is_room_caught_up(node.room));
@@ -161,8 +165,8 @@ async fn confirmation_from_a_former_owner_is_ignored() {
         assert!(node.ring.update(table(3, LOCAL)));
         node.subscribers.handle_subscribed(&node.reader, node.room, OWNER, view, 0);
         assert!(node.subscribers.view(node.room).is_none());
-        node.reader.slot_tail(node.reader.slot(node.room)).open(3, 0, vec![(1, vec![node.second_event()])]);
-        node.reader.slot_tail(node.reader.slot(node.room)).mark_caught_up(3);
+        node.tails.slot(node.reader.slot(node.room)).open(3, 0, vec![(1, vec![node.second_event()])]);
+        node.tails.slot(node.reader.slot(node.room)).mark_caught_up(3);
     };
     assert_eq!(tokio::join!(node.join(1), late).0, 2);
 }

@@ -1,7 +1,7 @@
 //! A room with missing or unreadable rows affects no other room, and is repaired while its owner runs.
 
-use actors::history::project::RepairReport;
 use actors::node::{InboxQuery, RepairRequest, RepairStatus};
+use actors::recovery::RepairReport;
 use schema::client::{Resume, RoomCommand};
 use schema::peer::RoomRpc;
 use schema::record::{Annotation, HistoryRow, Key, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSummary, SettingsRow};

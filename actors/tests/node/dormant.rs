@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use actors::View;
-use actors::history::project::Resumption;
 use actors::node::{InboxQuery, RepairRequest, RepairStatus};
+use actors::recovery::Resumption;
 use schema::client::RoomCommand;
 use schema::record::{BotRecord, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomSummary, SettingsRow, Table};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, SlotId, limits};

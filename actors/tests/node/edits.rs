@@ -86,7 +86,7 @@ async fn read_everything(fixture: &TestNode, room: RoomId, connection: u32) -> S
 async fn stored_rows(fixture: &TestNode, room: RoomId) -> String {
     fixture.node.flush().await.unwrap();
     let ranges = [HistoryRow::key_of(room, TARGET), Annotation::partition(room, TARGET)].map(|partition| Range::all(partition, 100));
-    let rows = fixture.node.reader().records.scan_all(ranges.into()).await.unwrap();
+    let rows = fixture.node.env().records.scan_all(ranges.into()).await.unwrap();
     rows.iter().flatten().map(|row| format!("{:?}", store::records::decode::<HistoryRow>(row).unwrap())).collect()
 }
 
@@ -132,7 +132,7 @@ async fn reactions_to_another_message_do_not_displace_an_edit() {
         Write::put(&Annotation(Event { room, seq: 4, ordinal: 1, at: 0, user, cmid: Cmid::default(), body }), 4)
     };
     for start in (0..22_000).step_by(100) {
-        fixture.node.reader().records.put_many((start..start + 100).map(reaction).collect()).await.unwrap();
+        fixture.node.env().records.put_many((start..start + 100).map(reaction).collect()).await.unwrap();
     }
     let page = fixture.node.compact_page(UserId::SYSTEM, PageQuery { room, ..PageQuery::default() }).await.unwrap();
     assert!(page.marks.len() < 21_000);

@@ -1,6 +1,6 @@
 //! Different spellings of an emoji are one reaction.
 
-use actors::project::project;
+use actors::projector::project;
 use actors::worker_queue::WorkerCommand;
 use cluster::{Kind, slot_of};
 use schema::client::RoomCommand;

@@ -78,7 +78,7 @@ async fn a_deletion_erases_every_version_of_the_custom_data() {
         fixture.node.flush().await.unwrap();
         assert_erased(&read_everything(&fixture, room, 2).await);
         let annotations = store::Range::all(schema::record::Annotation::partition(room, 2), 100);
-        for row in fixture.node.reader().records.scan(annotations).await.unwrap() {
+        for row in fixture.node.env().records.scan(annotations).await.unwrap() {
             let schema::record::Annotation(event) = store::records::decode(&row).unwrap();
             assert!(!format!("{event:?}").contains(EDITED), "{event:?}");
         }

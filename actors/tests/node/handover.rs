@@ -4,8 +4,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::history::Reader;
-use actors::peer::{PeerTransport, Peers, serve_handover};
+use actors::remote::serve_handover;
+use actors::routing::{PeerTransport, Peers};
 use bytes::Bytes;
 use cluster::{NodeId, Ring, Table};
 use schema::peer::PeerResponse;
@@ -13,6 +13,8 @@ use schema::record::Watermark;
 use schema::wire::to_msgpack;
 use schema::{RoomId, SlotId};
 use store::{RecordsExt, SimStore};
+
+use crate::support::TestReader;
 
 const LOCAL: NodeId = NodeId(1);
 const PREVIOUS: NodeId = NodeId(2);
@@ -38,8 +40,8 @@ impl PeerTransport for PreviousOwner {
     fn set_table_version(&self, _: u64) {}
 }
 
-fn reader(store: SimStore) -> Reader {
-    Reader::new(Arc::new(store), Arc::new(Ring::new(LOCAL, Table::single_node(LOCAL, 1, 1))))
+fn test_reader(store: SimStore, peers: Arc<Peers>) -> TestReader {
+    TestReader::new(Arc::new(store), Arc::new(Ring::new(LOCAL, Table::single_node(LOCAL, 1, 1))), peers)
 }
 
 /// Takes the slot over with `stored` as the store's watermark. Returns the watermark used and the room's cached head.
@@ -47,10 +49,10 @@ async fn take_over(watermark: Option<u64>, stored: u64) -> (u64, Option<u64>) {
     let (store, peers) = (SimStore::default(), Arc::<Peers>::default());
     store.raise(&Watermark { slot: SLOT, block: stored }, stored).await.unwrap();
     peers.set_transport(Arc::new(PreviousOwner { watermark }));
-    let reader = reader(store).with_peers(peers);
+    let TestReader { reader, tails, .. } = test_reader(store, peers);
     let watermark = reader.watermark(SLOT, Some(PREVIOUS)).await.unwrap();
-    reader.slot_tail(SLOT).open(1, watermark, Vec::new());
-    (watermark, reader.slot_tail(SLOT).head(ROOM, 1).0)
+    tails.slot(SLOT).open(1, watermark, Vec::new());
+    (watermark, tails.slot(SLOT).head(ROOM, 1).0)
 }
 
 #[tokio::test(start_paused = true)]
@@ -66,16 +68,16 @@ async fn handed_over_watermark_is_used_instead_of_the_stored_one() {
 
 #[tokio::test(start_paused = true)]
 async fn former_owner_stops_reporting_its_watermark_after_ten_seconds() {
-    let reader = reader(SimStore::default());
-    let reported_watermark = || match serve_handover(&reader, SLOT) {
+    let tails = test_reader(SimStore::default(), Arc::default()).tails;
+    let reported_watermark = || match serve_handover(&tails, SLOT) {
         PeerResponse::HandOver { watermark, .. } => watermark,
         other => panic!("{other:?}"),
     };
     assert_eq!(reported_watermark(), None, "this node never served the slot");
-    reader.slot_tail(SLOT).open(1, 3, Vec::new());
-    reader.slot_tail(SLOT).drop_upto(4);
+    tails.slot(SLOT).open(1, 3, Vec::new());
+    tails.slot(SLOT).drop_upto(4);
     assert_eq!(reported_watermark(), Some(4));
-    reader.slot_tail(SLOT).close();
+    tails.slot(SLOT).close();
     assert_eq!(reported_watermark(), Some(4));
     tokio::time::advance(Duration::from_secs(10)).await;
     assert_eq!(reported_watermark(), None);

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use actors::Config;
-use actors::peer::{PeerTransport, Peers};
+use actors::routing::{PeerTransport, Peers};
 use bytes::Bytes;
 use cluster::NodeId;
 use schema::client::{Resume, RoomCommand};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::history::project::Resumption;
+use actors::recovery::Resumption;
 use actors::{Config, Node};
 use schema::block::Block;
 use schema::record::Installation;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use actors::history::project::{Resumed, Resumption};
+use actors::recovery::{Resumed, Resumption};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use schema::client::{RequestHeader, RoomCommand};

@@ -4,7 +4,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use actors::history::project::{ResumeOptions, ResumeWork, Resumption, author_spans};
+use actors::projector::author_spans;
+use actors::recovery::{ResumeOptions, ResumeWork, Resumption};
 use bytes::Bytes;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::fate::Removal;
@@ -297,7 +298,7 @@ async fn a_long_history_is_checked_across_pages_and_buckets() {
         events.push(event.clone());
     }
     for part in events.chunks(100) {
-        node.store.put_many(actors::history::project::project(SlotId(0), part)).await.unwrap();
+        node.store.put_many(actors::projector::project(SlotId(0), part)).await.unwrap();
     }
     let store = restore(&recording, |_, _| true);
     assert_eq!(resume(&store, ResumeOptions::default()).await.unwrap().1.skipped_rooms, 1);

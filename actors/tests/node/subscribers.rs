@@ -6,7 +6,8 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use actors::history::Reader;
-use actors::peer::{PeerTransport, Peers};
+use actors::journal::Tail;
+use actors::routing::{PeerTransport, Peers};
 use actors::subscribers::idle::IDLE_RETENTION;
 use actors::subscribers::{SubscribeRequest, Subscribers};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
@@ -19,15 +20,16 @@ use schema::wire::from_msgpack;
 use schema::{Event, EventBody, Role, RoomId};
 use tokio::time::Instant;
 
-use crate::support::{TestNode, connection_id, header, user};
+use crate::support::{TestNode, TestReader, connection_id, header, user};
 
-/// Returns a reader for a single node that serves the room.
-fn serving_reader(fixture: &TestNode, room: RoomId) -> Reader {
-    let reader = Reader::new(Arc::new(fixture.store.clone()), Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 4))));
-    let tail = reader.slot_tail(reader.slot(room));
+/// Returns a reader for a single node that serves the room, and the tail of the room's slot.
+fn serving_reader(fixture: &TestNode, room: RoomId) -> (Reader, Arc<Tail>) {
+    let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 4)));
+    let node = TestReader::new(Arc::new(fixture.store.clone()), ring, Arc::default());
+    let tail = node.tail_of(room);
     tail.open(1, 0, Vec::new());
     tail.mark_caught_up(1);
-    reader
+    (node.reader, tail)
 }
 
 #[tokio::test]
@@ -35,7 +37,7 @@ async fn user_removed_during_the_membership_check_is_not_subscribed() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
     fixture.node.flush().await.unwrap();
-    let reader = serving_reader(&fixture, room);
+    let (reader, tail) = serving_reader(&fixture, room);
     let queue = WorkerQueue::new(0, 1 << 20, || {});
     let subscribers = Subscribers::new(vec![queue.clone()], Arc::default());
     assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(2)).await.unwrap().is_some());
@@ -45,7 +47,7 @@ async fn user_removed_during_the_membership_check_is_not_subscribed() {
     assert!(join.as_mut().poll(&mut context).is_pending(), "the tail has been read and the store read is pending");
     let body = EventBody::Member { user: user(2), role: None, members: 1, previous: None };
     let removal = Arc::new(Event { room, seq: 2, ordinal: 0, at: 1, user: user(1), cmid: Default::default(), body });
-    reader.slot_tail(reader.slot(room)).push(1, vec![removal.clone()]);
+    tail.push(1, vec![removal.clone()]);
     subscribers.broadcast(room, &[removal]);
     fixture.store.stall_reads(false);
     assert_eq!(join.await.unwrap(), None);
@@ -62,7 +64,7 @@ async fn join_skips_the_store_if_no_member_was_removed_since() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2), user(3)]).await;
     fixture.node.flush().await.unwrap();
-    let reader = serving_reader(&fixture, room);
+    let (reader, _) = serving_reader(&fixture, room);
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
     assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().is_some());
     fixture.store.stall_reads(true);
@@ -72,8 +74,8 @@ async fn join_skips_the_store_if_no_member_was_removed_since() {
     fixture.execute(user(1), header(room, 1), RoomCommand::Kick { user: user(2) }).await.unwrap();
     fixture.node.flush().await.unwrap();
     // The session owner has not been notified of the removal, which has already left the tail.
-    let (reader, subscribers) =
-        (serving_reader(&fixture, room), Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default()));
+    let (reader, _) = serving_reader(&fixture, room);
+    let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
     assert_eq!(subscribers.join(&reader, (user(2), 1), room, connection_id(3)).await.unwrap(), None);
     assert!(subscribers.join(&reader, (user(3), 1), room, connection_id(4)).await.unwrap().is_some());
 }
@@ -83,7 +85,7 @@ async fn readmitted_user_receives_events_only_from_the_new_join() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
     fixture.node.flush().await.unwrap();
-    let reader = serving_reader(&fixture, room);
+    let (reader, tail) = serving_reader(&fixture, room);
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
     assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().is_some());
     let member = |role| EventBody::Member { user: user(2), role, members: 2, previous: None };
@@ -92,7 +94,7 @@ async fn readmitted_user_receives_events_only_from_the_new_join() {
     let event = |(seq, body)| Arc::new(Event { room, seq, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body });
     let events = bodies.map(event);
     // The room has applied all three events but broadcast only the removal.
-    reader.slot_tail(reader.slot(room)).push(1, events.to_vec());
+    tail.push(1, events.to_vec());
     subscribers.broadcast(room, &events[..1]);
     let mut join = pin!(subscribers.join(&reader, (user(2), 0), room, connection_id(2)));
     assert!(join.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending(), "the next event precedes the user's new join");
@@ -105,7 +107,7 @@ async fn cancelled_join_leaves_no_entry() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;
     fixture.node.flush().await.unwrap();
-    let reader = serving_reader(&fixture, room);
+    let (reader, _) = serving_reader(&fixture, room);
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
     fixture.store.stall_reads(true);
     {
@@ -124,13 +126,13 @@ async fn quick_rejoin_finds_the_updated_view_without_a_store_read() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;
     fixture.node.flush().await.unwrap();
-    let reader = serving_reader(&fixture, room);
+    let (reader, tail) = serving_reader(&fixture, room);
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
     assert!(subscribers.join(&reader, (user(1), 1), room, connection_id(1)).await.unwrap().is_some());
     subscribers.unsubscribe(room, 0, 1);
     let body = EventBody::React { target: 1, emoji: "+1".into(), on: true };
     let meanwhile = Arc::new(Event { room, seq: 2, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body });
-    reader.slot_tail(reader.slot(room)).push(1, vec![meanwhile.clone()]);
+    tail.push(1, vec![meanwhile.clone()]);
     subscribers.broadcast(room, &[meanwhile]);
     subscribers.evict_idle(Instant::now());
     fixture.store.stall_reads(true);
@@ -166,8 +168,8 @@ async fn former_owner_without_local_subscribers_does_not_subscribe() {
     fixture.node.flush().await.unwrap();
     let table = Table::single_node(NodeId(1), 1, 4);
     let ring = Arc::new(Ring::new(NodeId(1), table.clone()));
-    let reader = Reader::new(Arc::new(fixture.store.clone()), ring.clone());
-    reader.slot_tail(reader.slot(room)).open(1, 0, Vec::new());
+    let TestReader { reader, tails, .. } = TestReader::new(Arc::new(fixture.store.clone()), ring.clone(), Arc::default());
+    tails.slot(reader.slot(room)).open(1, 0, Vec::new());
     let (peers, transport) = (Arc::<Peers>::default(), Arc::<RecordingTransport>::default());
     peers.set_transport(transport.clone());
     let subscribers = Subscribers::new(Vec::new(), peers);
@@ -188,7 +190,7 @@ async fn gap_is_not_broadcast_and_disconnects_the_subscribers() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;
     fixture.node.flush().await.unwrap();
-    let reader = serving_reader(&fixture, room);
+    let (reader, _) = serving_reader(&fixture, room);
     let queue = WorkerQueue::new(0, 1 << 20, || {});
     let subscribers = Subscribers::new(vec![queue.clone()], Arc::default());
     assert_eq!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().map(|view| view.head), Some(1));

@@ -66,7 +66,7 @@ async fn a_failing_slot_is_reported_and_does_not_stop_another() {
         fixture.post(user(1), broken, minute, "waits").await.unwrap();
         fixture.post(user(1), healthy, minute, "is projected").await.unwrap();
         pass_minutes(&fixture, minute..=minute).await;
-        assert_eq!(reader.slot_tail(reader.slot(healthy)).events(), 0);
+        assert_eq!(fixture.node.tails().slot(reader.slot(healthy)).events(), 0);
     }
     assert!(fixture.node.check_projection().unwrap_err().starts_with(&format!("failing for slot {}:", reader.slot(broken).0)));
     assert!(fixture.node.check_trim().is_err());
@@ -74,5 +74,5 @@ async fn a_failing_slot_is_reported_and_does_not_stop_another() {
     fixture.store.set_faults(|_| Fault::None);
     pass_minutes(&fixture, 3..=4).await;
     assert_eq!((fixture.node.check_projection(), fixture.node.check_trim()), (Ok(()), Ok(())));
-    assert_eq!(reader.slot_tail(reader.slot(broken)).events(), 0);
+    assert_eq!(fixture.node.tails().slot(reader.slot(broken)).events(), 0);
 }

@@ -26,7 +26,7 @@ impl Simulation {
     }
 
     pub fn check_page(&mut self, node: usize, room: RoomId, before: u64) -> Result<(), Violation> {
-        let reader = self.nodes[node].reader.clone();
+        let reader = self.nodes[node].storage.reader.clone();
         let query = PageQuery { room, before: Some(before), limit: Some(20), ..PageQuery::default() };
         let user_index = self.rng.below(CLIENTS);
         match run_to_completion(&self.net, async move { reader.page(user(user_index), query).await }) {
@@ -79,7 +79,7 @@ impl Simulation {
         let rooms: Vec<(RoomId, u64)> = self.net.lock().oracle.rooms.iter().map(|(room, events)| (*room, events.len() as u64)).collect();
         for (room, head) in rooms {
             let node = self.owners[self.slot_of(room)];
-            let stored = run_to_completion(&self.net, invariants::lists::read(self.nodes[node].reader.clone(), room, users.clone()))?;
+            let stored = run_to_completion(&self.net, invariants::lists::read(self.nodes[node].storage.clone(), room, users.clone()))?;
             invariants::lists::check(&self.net.lock().oracle, room, &stored)?;
             for before in (2..=head + 1).rev().step_by(20) {
                 self.check_page(node, room, before)?;

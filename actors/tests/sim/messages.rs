@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use actors::journal::core::Input;
 use actors::room::Outcome;
-use actors::slot::core::Input;
 use cluster::NodeId;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::{Cmid, ErrorCode, Event, RoomId, UserId};

@@ -30,7 +30,7 @@ impl Slot {
         if grant == self.grant {
             return;
         }
-        self.env.reader.slot_tail(self.id).close();
+        self.env.tails.slot(self.id).close();
         self.hand_over_rooms(out);
         self.previous_owner = Some(previous_owner).filter(|previous_owner| grant > 0 && *previous_owner != ring.node());
         self.restart(out);
@@ -54,10 +54,11 @@ impl Slot {
     /// Broadcasts the events that subscribed rooms got under another owner, before any new ones.
     pub fn catch_up(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>, out: &mut StepOutput) {
         self.is_catching_up = true;
+        let tails = self.env.tails.clone();
         let (slot, grant, reader, subscribers) = (self.id, self.grant, self.env.reader.clone(), self.subscribers.clone());
         let (skips_broadcast, reports_caught_up) = (self.env.has(Bug::SilentRestart), !self.env.has(Bug::NeverCaughtUp));
         out.tasks.push(Box::pin(async move {
-            reader.slot_tail(slot).open(grant, watermark, tail.clone());
+            tails.slot(slot).open(grant, watermark, tail.clone());
             for room in subscribers.subscribed_rooms(|room| reader.slot(room) == slot) {
                 if !skips_broadcast {
                     let missed = subscribers.missed_events(&reader, room).await;
@@ -65,7 +66,7 @@ impl Slot {
                 }
             }
             if reports_caught_up {
-                reader.slot_tail(slot).mark_caught_up(grant);
+                tails.slot(slot).mark_caught_up(grant);
             }
             for event in tail.iter().flat_map(|(_, events)| events).filter(|_| !skips_broadcast) {
                 subscribers.broadcast(event.room, std::slice::from_ref(event));

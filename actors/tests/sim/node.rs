@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use actors::history::Reader;
 use cluster::{NodeId, Ring, Table};
 use schema::SlotId;
 
@@ -12,6 +11,7 @@ use crate::sim::projector::ProjectorDriver;
 use crate::sim::slot::{Env, Slot};
 use crate::sim::store_net::{SharedNet, StoreClient};
 use crate::sim::tasks::{Task, TaskResult};
+use crate::support::TestReader;
 
 pub const SLOTS: u16 = 2;
 /// The grant in each node's own table. The simulation assigns epochs separately.
@@ -19,7 +19,7 @@ pub const GRANT: u64 = 1;
 
 pub struct Node {
     pub slots: Vec<Slot>,
-    pub reader: Reader,
+    pub storage: TestReader,
     projector: ProjectorDriver,
     /// How far the node's clock is ahead of the simulation's.
     pub skew_ms: u64,
@@ -29,11 +29,11 @@ impl Node {
     pub fn new(net: &SharedNet, bug: Option<Bug>) -> Self {
         let store = StoreClient(net.clone());
         let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), GRANT, SLOTS)));
-        let reader = Reader::new(Arc::new(store.clone()), ring);
-        let env = Env { bug, store: store.clone(), reader: reader.clone(), ring: None };
-        let projector = ProjectorDriver::new(reader.clone(), Arc::new(store), SLOTS);
+        let storage = TestReader::new(Arc::new(store.clone()), ring, Arc::default());
+        let env = Env { bug, store: store.clone(), reader: storage.reader.clone(), tails: storage.tails.clone(), ring: None };
+        let projector = ProjectorDriver::new(&storage, Arc::new(store));
         let slots = (0..SLOTS).map(|slot| Slot::new(SlotId(slot), env.clone())).collect();
-        Self { slots, reader, projector, skew_ms: 0 }
+        Self { slots, storage, projector, skew_ms: 0 }
     }
 
     pub fn slot(&mut self, slot: SlotId) -> &mut Slot {

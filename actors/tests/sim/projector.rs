@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use actors::history::Reader;
-use actors::project::Projector;
+use actors::projector::Projector;
 use parking_lot::Mutex;
 use schema::SlotId;
 use store::Journal;
-use tokio::sync::Notify;
 
 use crate::sim::tasks::{Task, TaskResult};
+use crate::support::TestReader;
 
 pub struct ProjectorDriver {
     pub projector: Arc<Projector>,
@@ -18,17 +17,10 @@ pub struct ProjectorDriver {
 }
 
 impl ProjectorDriver {
-    pub fn new(reader: Reader, journal: Arc<dyn Journal>, slots: u16) -> Self {
+    pub fn new(storage: &TestReader, journal: Arc<dyn Journal>) -> Self {
         let progress = Arc::<Mutex<Vec<(SlotId, u64)>>>::default();
         let sink = progress.clone();
-        let projected = Box::new(move |slot, block| sink.lock().push((slot, block)));
-        let projector = Arc::new(Projector {
-            reader,
-            journal,
-            projector_wakeup: Arc::new(Notify::new()),
-            config: actors::Config { slots, ..actors::Config::default() },
-            projected,
-        });
+        let projector = Arc::new(storage.projector(journal, move |slot, block| sink.lock().push((slot, block))));
         Self { projector, progress, is_running: false }
     }
 

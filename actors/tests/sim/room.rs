@@ -9,7 +9,7 @@ use actors::room::{Core, Effect, Fact, Need, Outcome, RoomRequest, State, facts}
 use schema::peer::RoomSnapshot;
 use schema::record::{HistoryRow, MemberRow, RoomHead, RoomRow, SettingsRow};
 use schema::{Cmid, ErrorCode, Event, RoomId, SlotId, UserId};
-use store::{Range, RecordsExt};
+use store::{Range, Records, RecordsExt};
 
 use crate::sim::bugs::Bug;
 use crate::sim::messages::{Request, Response, SlotMail, StepOutput};
@@ -144,6 +144,7 @@ impl Room {
     }
 
     fn fetch_fact(&self, token: u64, need: Need) -> Task {
+        let store = self.env.store.clone();
         let (reader, room, slot, incarnation) = (self.env.reader.clone(), self.id, self.slot, self.incarnation);
         let recent_only = self.env.has(Bug::RecentEventsOnly);
         Box::pin(async move {
@@ -151,7 +152,7 @@ impl Room {
                 // Every simulated user has an account.
                 Need::Accounts { users } => Ok(Fact::Accounts { users, known: true }),
                 Need::Search { upto, .. } if recent_only => Ok(Fact::Searched { upto, found: None, prev_found: true }),
-                need => facts::fetch_fact(&reader, room, need).await.map_err(actors::error::code_of),
+                need => facts::fetch_fact(&reader, &store, room, need).await.map_err(actors::error::code_of),
             };
             TaskResult::FactFetched { slot, room, incarnation, token, fact }
         })
@@ -185,15 +186,15 @@ impl Slot {
 }
 
 /// For `Bug::LoadHistoryFirst`: like the production load, but with the two reads swapped.
-pub async fn load_history_first(reader: &Reader, room: RoomId) -> Result<State, store::Error> {
+pub async fn load_history_first(reader: &Reader, records: &dyn Records, room: RoomId) -> Result<State, store::Error> {
     let mut state = State::default();
-    let rows = reader.records.list::<HistoryRow>(Range::all(HistoryRow::key_of(room, 1), 4_096)).await?;
-    state.kind = reader.records.fetch::<RoomRow>(RoomRow::key_of(room)).await?.map(|(row, _)| row.kind);
-    state.settings = reader.records.fetch::<SettingsRow>(SettingsRow::key_of(room)).await?.map(|(row, _)| row.settings).unwrap_or_default();
-    for (row, _) in reader.records.list::<MemberRow>(Range::all(MemberRow::key_of(room, UserId::default()), 100)).await? {
+    let rows = records.list::<HistoryRow>(Range::all(HistoryRow::key_of(room, 1), 4_096)).await?;
+    state.kind = records.fetch::<RoomRow>(RoomRow::key_of(room)).await?.map(|(row, _)| row.kind);
+    state.settings = records.fetch::<SettingsRow>(SettingsRow::key_of(room)).await?.map(|(row, _)| row.settings).unwrap_or_default();
+    for (row, _) in records.list::<MemberRow>(Range::all(MemberRow::key_of(room, UserId::default()), 100)).await? {
         state.members.set(row.user, Some(row.role), row.seq);
     }
-    reader.records.fetch::<RoomHead>(RoomHead::key_of(reader.slot(room), room)).await?;
+    records.fetch::<RoomHead>(RoomHead::key_of(reader.slot(room), room)).await?;
     let mut events: BTreeMap<u64, Arc<Event>> = rows.into_iter().map(|(HistoryRow(event), _)| (event.seq, Arc::new(event))).collect();
     for event in reader.local_tail(room).expect("it is served by one node") {
         events.entry(event.seq).or_insert(event);

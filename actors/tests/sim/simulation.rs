@@ -252,7 +252,7 @@ impl Simulation {
                     self.push(ClientMessage::Request { node, request: request.clone() });
                 }
                 let mut out = StepOutput::default();
-                let slot = self.nodes[node].reader.slot(request.header.room);
+                let slot = self.nodes[node].storage.reader.slot(request.header.room);
                 self.nodes[node].slot(slot).handle_request(request, &mut out);
                 self.perform(node, out);
             }
@@ -303,7 +303,7 @@ impl Simulation {
     }
 
     pub fn slot_of(&self, room: RoomId) -> usize {
-        usize::from(self.nodes[0].reader.slot(room).0)
+        usize::from(self.nodes[0].storage.reader.slot(room).0)
     }
 
     fn project(&mut self) {

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use actors::history::Reader;
+use actors::journal::Tails;
+use actors::journal::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
 use actors::room::{State, load};
-use actors::slot::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
 use actors::subscribers::Subscribers;
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use cluster::{NodeId, Ring};
@@ -31,6 +32,7 @@ pub struct Env {
     pub bug: Option<Bug>,
     pub store: StoreClient,
     pub reader: Reader,
+    pub tails: Arc<Tails>,
     /// Set in the cluster simulation. `None`: the simulation grants each slot directly.
     pub ring: Option<Arc<Ring>>,
 }
@@ -200,7 +202,7 @@ impl Slot {
         // An injected bug may acknowledge a block that the journal lacks, which the oracle has to find by itself.
         let is_correct = self.env.bug.is_none();
         if is_correct && matches!(input, Input::WatermarkRead(_)) {
-            self.core.expect_block(self.env.reader.slot_tail(self.id).acknowledged());
+            self.core.expect_block(self.env.tails.slot(self.id).acknowledged());
         }
         self.core.handle(input, &mut effects);
         assert!(!(is_correct && self.core.has_regressed()), "a slot halted although the store lost nothing: {effects:?}");
@@ -230,10 +232,10 @@ impl Slot {
                 if self.env.ring.is_some() {
                     return self.catch_up(watermark, tail, out);
                 }
-                self.env.reader.slot_tail(self.id).open(GRANT, watermark, tail.clone());
+                self.env.tails.slot(self.id).open(GRANT, watermark, tail.clone());
                 tail.iter().for_each(|(_, events)| self.broadcast(events));
                 self.suppress_broadcast();
-                self.env.reader.slot_tail(self.id).mark_caught_up(GRANT);
+                self.env.tails.slot(self.id).mark_caught_up(GRANT);
                 self.activate_waiting_rooms(out);
             }
             Effect::Applied { block, events } => {
@@ -265,7 +267,7 @@ impl Slot {
     fn on_applied(&mut self, block: u64, events: Vec<Arc<Event>>, out: &mut StepOutput) {
         self.unapplied.drain(..events.len());
         self.in_flight_events = 0;
-        self.env.reader.slot_tail(self.id).push(block, events.clone());
+        self.env.tails.slot(self.id).push(block, events.clone());
         let rooms: BTreeSet<RoomId> = events.iter().map(|event| event.room).collect();
         for room in rooms {
             let of_room: Vec<Arc<Event>> = events.iter().filter(|event| event.room == room).cloned().collect();
@@ -326,14 +328,15 @@ impl Slot {
     }
 
     pub fn load_room(&self, room: RoomId) -> Task {
+        let store = self.env.store.clone();
         let (reader, slot, incarnation) = (self.env.reader.clone(), self.id, self.rooms[&room].incarnation);
         let history_first = self.env.has(Bug::LoadHistoryFirst);
         let truncates_recent = self.env.has(Bug::RecentEventsOnly) || self.env.has(Bug::ResendNewAfter);
         Box::pin(async move {
             let state = if history_first {
-                crate::sim::room::load_history_first(&reader, room).await
+                crate::sim::room::load_history_first(&reader, &store, room).await
             } else {
-                match load::load_room(&reader, room).await.transpose() {
+                match load::load_room(&reader, &store, room).await.transpose() {
                     Some(state) => state,
                     // The slot is about to drop the room, which makes no decisions until then.
                     None => return TaskResult::Nothing,
@@ -418,7 +421,7 @@ impl Slot {
             Stop::Moved => self.inbox.push_back(SlotMail::Restart { activation: self.activation }),
             Stop::ReadOnly | Stop::Internal(_) => self.restart_due = Some(self.activation),
             Stop::Superseded { .. } if self.env.ring.is_some() => {
-                self.env.reader.slot_tail(self.id).close();
+                self.env.tails.slot(self.id).close();
                 self.restart_due = Some(self.activation);
             }
             Stop::Superseded { .. } => {

@@ -6,8 +6,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
+use actors::journal::core::Input;
 use actors::room::{Fact, State};
-use actors::slot::core::Input;
 use bytes::Bytes;
 use cluster::NodeId;
 use parking_lot::Mutex;

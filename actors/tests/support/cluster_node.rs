@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use actors::peer::{PeerTransport, Peers};
+use actors::routing::{PeerTransport, Peers};
 use actors::{ClusterContext, Config};
 use bytes::Bytes;
 use cluster::link::{Lane, Limits, Listener, Mesh, SimNet};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::peer::Peers;
+use actors::routing::Peers;
 use cluster::link::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;

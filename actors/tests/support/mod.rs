@@ -4,6 +4,7 @@ mod cluster;
 mod cluster_node;
 mod limited_cpu;
 mod node;
+mod reader;
 mod viewers;
 
 use schema::client::{RequestHeader, RoomCommand};
@@ -13,6 +14,7 @@ use uuid::Uuid;
 pub use self::cluster::{SLOTS, TestCluster};
 pub use cluster_node::ClusterNode;
 pub use node::TestNode;
+pub use reader::TestReader;
 pub use viewers::{ANYONE, anonymous};
 
 /// Every fixture has an account for each `n`.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use actors::peer::Peers;
+use actors::routing::Peers;
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use actors::{ClusterContext, Config, ConnectRequest, Destination, Node, Submission};
 use cluster::{NodeId, Ring, Table};

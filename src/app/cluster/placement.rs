@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::peer::Peers;
+use actors::routing::Peers;
 use actors::{ClusterContext, Node};
 use cluster::{Member, NodeId, State, Status, Table};
 use parking_lot::Mutex;
@@ -32,7 +32,7 @@ pub fn cluster_context(member: &Member, peers: Arc<Peers>, standalone: Standalon
 
 /// Applies every table to the node from now on. `before` is the table that the node started with, or an older one.
 pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
-    features::task::spawn(raise_stale_grants(member.clone(), node.reader().records.clone()));
+    features::task::spawn(raise_stale_grants(member.clone(), node.env().records.clone()));
     // Each slot is in the channel at most once.
     let (prepared, prepared_rx) = mpsc::channel(usize::from(member.ring().slots()));
     let moving = Arc::new(Mutex::new(HashSet::new()));

@@ -11,7 +11,6 @@ use schema::access::RoomAccess;
 use schema::frames::ViewerOptions;
 use schema::viewer::{Authors, Subscribed, SubscriptionStart};
 use schema::{Event, InstallationId, RoomId, ServerEvent, UserId};
-use store::Records;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -20,7 +19,7 @@ use super::reaction_buffer::is_reaction;
 use super::window::Window;
 use super::{Entry, Outgoing, Subscribers};
 use crate::delivery::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
-use crate::history::{Reader, View, access_after, read_authors};
+use crate::history::{Reader, View, access_after};
 
 /// How long an audience without viewers is retained in a room that members still subscribe to.
 const RETENTION: Duration = Duration::from_secs(30);
@@ -190,7 +189,7 @@ impl Audience {
             && let Some(subscribers) = self.subscribers.upgrade()
         {
             self.is_reading_names = true;
-            tokio::spawn(subscribers.announce_names(room, self.reader.records.clone()));
+            tokio::spawn(subscribers.announce_names(room, self.reader.clone()));
         }
     }
 }
@@ -227,9 +226,9 @@ impl Entry {
 }
 
 impl Subscribers {
-    async fn announce_names(self: Arc<Self>, room: RoomId, records: Arc<dyn Records>) {
+    async fn announce_names(self: Arc<Self>, room: RoomId, reader: Reader) {
         while let Some(users) = self.take_wanted_names(room) {
-            let authors = read_authors(&*records, users.iter().copied()).await;
+            let authors = reader.authors(users.iter().copied()).await;
             let mut shard = self.shard(room).lock();
             let Some(entry) = shard.get_mut(&room) else { return };
             let Some(audience) = entry.audience.as_deref_mut() else { return };

@@ -14,7 +14,7 @@ use super::summary::{Loaded, PINS_MAX, Pin, Summary, Wanted};
 use super::totals::Totals;
 use super::window::Window;
 use super::{Outgoing, Subscribers};
-use crate::history::{Reader, read_authors};
+use crate::history::Reader;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The pins, oldest message first, among which a new window looks for the newest.
@@ -167,7 +167,7 @@ async fn read_wanted(reader: &Reader, room: RoomId, wanted: &Wanted) -> Result<L
     let reads: Vec<_> = wanted.pins.iter().map(|seq| reader.finished_message(room, *seq)).collect();
     let messages = try_join_all(reads).await?;
     let users: BTreeSet<UserId> = messages.iter().flatten().map(|message| message.event.user).collect();
-    let authors = read_authors(&*reader.records, users).await?;
+    let authors = reader.authors(users).await?;
     let mut pins = Vec::new();
     for message in messages.into_iter().flatten() {
         let author = authors.iter().find(|author| author.user == message.event.user).cloned();

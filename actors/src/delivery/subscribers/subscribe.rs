@@ -20,7 +20,7 @@ use super::loads::read_summary;
 use super::window::{RECENT_MESSAGES, Window};
 use crate::delivery::worker_queue::{Lease, ViewerCommand, WorkerCommand};
 use crate::error::code_of;
-use crate::history::{Confirmation, Reader, View, read_authors};
+use crate::history::{Confirmation, Reader, View};
 
 const CONFIRMATION_TTL: Duration = Duration::from_secs(1);
 
@@ -185,7 +185,7 @@ async fn read_window(reader: &Reader, room: RoomId, view: &View) -> Result<Windo
         older = page.events.into_iter().chain(page.marks.into_iter().filter(|mark| mark.seq <= before)).collect();
     }
     let mut window = Window::new(older, &events);
-    let mut authors = read_authors(&*reader.records, window.take_wanted()).await?;
+    let mut authors = reader.authors(window.take_wanted()).await?;
     window.set_names(&mut authors);
     window.summary = read_summary(reader, room, &window).await?;
     Ok(window)

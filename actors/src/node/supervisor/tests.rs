@@ -179,7 +179,7 @@ async fn panic_on_the_direct_path_restarts_the_slot_and_keeps_the_committed_even
     let node = node(&SimStore::default()).await;
     let room = create_group(&node).await;
     let listener: Arc<dyn CommitListener> = Arc::new(PanicsOnce(AtomicBool::new(false)));
-    node.services.reader.commits().subscribe(Arc::downgrade(&listener));
+    node.services.tails.commits.subscribe(Arc::downgrade(&listener));
     assert_eq!(execute(&node, header(room, 1), post("retried")).await.unwrap().seq, 2);
     assert_eq!(execute(&node, header(room, 2), post("next")).await.unwrap().seq, 3);
     let slot = node.services.reader.slot(room);

@@ -30,7 +30,7 @@ impl State {
         let bytes = self.core.in_flight_bytes();
         let events = self.core.in_flight();
         events.iter().for_each(|event| ctx.subscribers.tracer.record_event(event, || Step::Appending { events: events.len() as u32 }));
-        match reserved.or_else(|| ctx.reader.tail_budget().try_reserve(bytes, ctx.env.config.node_tail_bytes_max)) {
+        match reserved.or_else(|| ctx.tails.budget.try_reserve(bytes, ctx.env.config.node_tail_bytes_max)) {
             Some(reserved) if delay_ms == 0 => start_append(ctx, shared, activation, append, reserved),
             reserved => {
                 let ctx = ctx.clone();
@@ -48,7 +48,7 @@ impl State {
 
     /// Starts the gap that follows the new append `batch`, if the node has one.
     pub(super) fn start_gap(&mut self, batch: Uuid) {
-        let gap_ms = self.ctx.reader.commits().append_gap_ms.load(Ordering::Relaxed);
+        let gap_ms = self.ctx.tails.commits.append_gap_ms.load(Ordering::Relaxed);
         if gap_ms == 0 {
             return;
         }
@@ -69,10 +69,10 @@ impl State {
         metrics().messages.increment(events.iter().filter(|event| event.body.is_message()).count() as u64);
         metrics().block_events.record(events.len() as f64);
         events.iter().for_each(|event| self.ctx.subscribers.tracer.record_event(event, || Step::Durable {}));
-        let tail = self.ctx.reader.slot_tail(self.slot);
+        let tail = self.ctx.tails.slot(self.slot);
         debug_assert!(tail.is_continued_by(block, &events), "block {block} skips, repeats or reorders a block or a seq");
         tail.push(block, events.clone());
-        self.ctx.reader.commits().notify(|listener| listener.committed(self.slot, &events));
+        self.ctx.tails.commits.notify(|listener| listener.committed(self.slot, &events));
         tail.mark_reported();
         let now_ms = now_ms();
         for_each_room(events, |room, events| {
@@ -100,7 +100,7 @@ fn start_append(ctx: &Arc<SlotContext>, shared: Weak<SharedState>, activation: u
         let Some(ctx) = ctx.upgrade() else { return };
         metrics().append_seconds.record(requested_at.elapsed());
         match answer {
-            Ok(Appended::Applied) => ctx.reader.slot_tail(slot).confirm(grant, requested_at),
+            Ok(Appended::Applied) => ctx.tails.slot(slot).confirm(grant, requested_at),
             Err(Error::Unknown(_)) => metrics().append_unknown.increment(1),
             _ => {}
         }
@@ -113,7 +113,7 @@ fn start_append(ctx: &Arc<SlotContext>, shared: Weak<SharedState>, activation: u
 
 async fn reserve(ctx: &SlotContext, bytes: usize) -> Reservation {
     ctx.projector_wakeup.notify_one();
-    ctx.reader.tail_budget().reserve(bytes, ctx.env.config.node_tail_bytes_max).await
+    ctx.tails.budget.reserve(bytes, ctx.env.config.node_tail_bytes_max).await
 }
 
 /// Visits each room's events, in order. A block of one room, the most common case, needs no allocation.

@@ -109,7 +109,7 @@ impl State {
 
     fn finish_catch_up(&mut self, grant: u64) {
         self.catch_up = None;
-        self.ctx.reader.slot_tail(self.slot).mark_caught_up(grant);
+        self.ctx.tails.slot(self.slot).mark_caught_up(grant);
         self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Ok(()))));
     }
 

@@ -12,13 +12,13 @@ use crate::slot::SlotContext;
 
 impl State {
     pub(super) fn halt_reason(&self) -> Option<&String> {
-        self.ctx.reader.slot_tail(self.slot).halt.get()
+        self.ctx.tails.slot(self.slot).halt.get()
     }
 
     /// Halts the slot, and records the reason for other nodes.
     pub(super) fn record_regression(&self, error: &Error) {
         let reason = format!("{error}; stop all nodes, put the newest copy of the data in place, and run `hubbub store resume`");
-        let _ = self.ctx.reader.slot_tail(self.slot).halt.set(reason.clone());
+        let _ = self.ctx.tails.slot(self.slot).halt.set(reason.clone());
         let records = self.ctx.env.records.clone();
         let key = halt_key(self.ctx.env.config.installation);
         tokio::spawn(async move {
@@ -43,6 +43,6 @@ impl State {
 /// Halts the slot and fails if the store has a recorded halt.
 pub(super) async fn check_recorded(ctx: &SlotContext, slot: SlotId) -> Result<(), Error> {
     let Some(row) = ctx.env.records.get(halt_key(ctx.env.config.installation)).await? else { return Ok(()) };
-    let reason = ctx.reader.slot_tail(slot).halt.get_or_init(|| String::from_utf8_lossy(&row.value).into_owned());
+    let reason = ctx.tails.slot(slot).halt.get_or_init(|| String::from_utf8_lossy(&row.value).into_owned());
     Err(Error::Corrupt(reason.clone()))
 }

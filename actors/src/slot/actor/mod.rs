@@ -107,7 +107,7 @@ impl Actor for SlotActor {
             SlotMessage::Step { activation, input } if activation == state.activation => {
                 state.refuse_if_full(&input);
                 if matches!(*input, Input::WatermarkRead(_)) {
-                    state.core.expect_block(state.ctx.reader.slot_tail(state.slot).acknowledged());
+                    state.core.expect_block(state.ctx.tails.slot(state.slot).acknowledged());
                 }
                 state.step(&myself, *input).await;
             }

@@ -129,13 +129,13 @@ impl State {
                     Input::WatermarkRead(read.map(|(watermark, ())| watermark))
                 }
                 Effect::Fence { epoch } => {
-                    ctx.reader.slot_tail(slot).record_fence(epoch >> 16, Instant::now());
+                    ctx.tails.slot(slot).record_fence(epoch >> 16, Instant::now());
                     Input::Fenced(ctx.journal.fence(slot, epoch).await)
                 }
                 Effect::ReadTail { from } => Input::TailRead(ctx.journal.read(slot, from, READ_BLOCKS).await.and_then(decode)),
                 _ => return,
             };
-            if let Some(error) = step_error(&input).filter(|_| ctx.reader.slot_tail(slot).halt.get().is_none()) {
+            if let Some(error) = step_error(&input).filter(|_| ctx.tails.slot(slot).halt.get().is_none()) {
                 tracing::warn!(slot = slot.0, %error, "slot takeover failed; retrying");
             }
             let _ = myself.cast(SlotMessage::Step { activation, input: Box::new(input) });
@@ -157,16 +157,16 @@ impl State {
         self.refusal = ErrorCode::Unavailable;
         // If the slot had been released, this activation's results would have been ignored.
         let grant = self.grant.expect("a served slot has a grant");
-        self.ctx.reader.slot_tail(self.slot).open(grant, watermark, tail.clone());
-        self.ctx.reader.commits().notify(|listener| listener.opened(self.slot));
-        self.ctx.reader.slot_tail(self.slot).mark_reported();
+        self.ctx.tails.slot(self.slot).open(grant, watermark, tail.clone());
+        self.ctx.tails.commits.notify(|listener| listener.opened(self.slot));
+        self.ctx.tails.slot(self.slot).mark_reported();
         self.start_catch_up(grant, tail);
     }
 
     /// Stops serving reads of the slot.
     pub(super) fn close_tail(&mut self) {
         self.catch_up = None;
-        self.ctx.reader.slot_tail(self.slot).close();
+        self.ctx.tails.slot(self.slot).close();
     }
 
     pub(super) fn on_stopped(&mut self, myself: &ActorRef<SlotMessage>, stop: Stop) {

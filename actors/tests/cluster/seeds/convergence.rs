@@ -101,7 +101,7 @@ impl Run {
             }
             let mut members = BTreeSet::new();
             for event in &events {
-                actors::slot::for_each_change(event, |user, (_, role, _)| {
+                actors::journal::for_each_change(event, |user, (_, role, _)| {
                     _ = if role.is_some() { members.insert(user) } else { members.remove(&user) }
                 });
             }

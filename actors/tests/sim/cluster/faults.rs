@@ -1,6 +1,7 @@
 //! The cluster's external events (crashes, pauses, partitions, late writes, clock jumps, joins, departures) and convergence checks.
 
 use actors::PageQuery;
+use actors::history::Reader;
 use cluster::{Command, NodeId, Status};
 use schema::{RoomId, SlotId};
 
@@ -187,7 +188,8 @@ impl ClusterSimulation {
     }
     fn check_page(&mut self, id: NodeId, room: RoomId, before: u64) -> Result<(), Violation> {
         // Uses a separate page cache, because sharing a page read in flight would block on a suspended task.
-        let reader = self.processes[&id].node.as_ref().expect("the node is running").reader.clone().with_page_cache(1 << 20, None);
+        let storage = &self.processes[&id].node.as_ref().expect("the node is running").storage;
+        let reader = Reader::new(storage.env.clone(), storage.tails.clone(), None);
         let query = PageQuery { room, before: Some(before), limit: Some(20), ..PageQuery::default() };
         let user = user(self.rng.below(CLIENTS));
         match run_to_completion(&self.net, async move { reader.page(user, query).await }) {
@@ -276,8 +278,8 @@ impl ClusterSimulation {
         for (room, head) in rooms {
             let slot = self.processes.values().find_map(|process| Some(process.node.as_ref()?.reader.slot(room))).expect("a node");
             let owner = newest.slots[usize::from(slot.0)].owner;
-            let reader = self.processes[&owner].node.as_ref().expect("it serves").reader.clone();
-            let stored = run_to_completion(&self.net, invariants::lists::read(reader, room, users.clone()))?;
+            let storage = self.processes[&owner].node.as_ref().expect("it serves").storage.clone();
+            let stored = run_to_completion(&self.net, invariants::lists::read(storage, room, users.clone()))?;
             invariants::lists::check(&self.net.lock().oracle, room, &stored)?;
             for before in (2..=head + 1).rev().step_by(20) {
                 self.check_page(owner, room, before)?;

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::peer::PeerTransport;
+use actors::routing::PeerTransport;
 use bytes::Bytes;
 use cluster::{NodeId, Ring};
 use parking_lot::Mutex;

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::history::{Confirmation, Reader};
-use actors::peer::{Due, FORWARD_TIMEOUT_MS, PeerTransport, Peers, Pending, TableDiff, serve_excerpt, serve_handover};
+use actors::remote::{TableDiff, serve_excerpt, serve_handover};
 use actors::room::Outcome;
+use actors::routing::{Due, FORWARD_TIMEOUT_MS, PeerTransport, Peers, Pending};
 use actors::subscribers::{SubscribeRequest, Subscribers};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use cluster::{NodeId, Ring, Table};
@@ -23,6 +24,7 @@ use crate::sim::projector::ProjectorDriver;
 use crate::sim::slot::{Env, Slot};
 use crate::sim::store_net::{SharedNet, StoreClient};
 use crate::sim::tasks::{Task, TaskResult};
+use crate::support::TestReader;
 
 /// The same as in production.
 const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,6 +36,7 @@ pub struct Node {
     pub id: NodeId,
     pub ring: Arc<Ring>,
     pub reader: Reader,
+    pub storage: TestReader,
     pub subscribers: Arc<Subscribers>,
     worker_queue: WorkerQueue,
     transport: SimTransport,
@@ -55,11 +58,12 @@ impl Node {
         let slots = table.slots.len() as u16;
         let (ring, peers) = (Arc::new(Ring::new(id, table)), Arc::<Peers>::default());
         peers.set_transport(Arc::new(SimTransport { links: links.clone(), ring: ring.clone() }));
-        let reader = Reader::new(Arc::new(store.clone()), ring.clone()).with_peers(peers.clone());
+        let storage = TestReader::new(Arc::new(store.clone()), ring.clone(), peers.clone());
+        let reader = storage.reader.clone();
         let worker_queue = WorkerQueue::new(0, 64 << 20, || {});
         let subscribers = Arc::new(Subscribers::new(vec![worker_queue.clone()], peers));
-        let env = Env { bug, store: store.clone(), reader: reader.clone(), ring: Some(ring.clone()) };
-        let projector = ProjectorDriver::new(reader.clone(), Arc::new(store), slots);
+        let env = Env { bug, store: store.clone(), reader: reader.clone(), tails: storage.tails.clone(), ring: Some(ring.clone()) };
+        let projector = ProjectorDriver::new(&storage, Arc::new(store));
         // Above the tokens of this node's earlier processes.
         let last_token = ring.version() << 32;
         let make = |slot| Slot::with_subscribers(SlotId(slot), env.clone(), worker_queue.clone(), subscribers.clone());
@@ -69,6 +73,7 @@ impl Node {
             id,
             ring: ring.clone(),
             reader,
+            storage,
             subscribers,
             worker_queue,
             transport: SimTransport { links: links.clone(), ring },
@@ -166,6 +171,7 @@ impl Node {
             };
             return messages.into_iter().for_each(|message| self.handle_message((from, table), message, now_ms, out));
         };
+        let tails = self.storage.tails.clone();
         let (reader, overstates_watermark) = (self.reader.clone(), self.env.has(Bug::HandoverWatermarkTooHigh));
         out.tasks.push(Box::pin(async move {
             // The simulation has no sessions, so none can have missed a change.
@@ -176,7 +182,7 @@ impl Node {
                 Ok(PeerRequest::Tail { room, after, .. } | PeerRequest::TailExcerpt { room, after, .. }) => {
                     serve_excerpt(&reader, (room, after), actors::history::ALL_MESSAGES, table, Confirmation::Recent).await
                 }
-                Ok(PeerRequest::HandOver { slot }) => match serve_handover(&reader, slot) {
+                Ok(PeerRequest::HandOver { slot }) => match serve_handover(&tails, slot) {
                     peer::PeerResponse::HandOver { block, heads, .. } if overstates_watermark => {
                         peer::PeerResponse::HandOver { block, heads, watermark: Some(block) }
                     }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use actors::history::Reader;
 use schema::fold::RoomFold;
 use schema::record::{MemberRow, RoomHead, RoomListEntry, RoomSize, SettingsRow};
 use schema::{Role, RoomId, UserId};
@@ -10,6 +9,7 @@ use store::{Range, RecordsExt};
 
 use super::{Check, Violation, violation};
 use crate::sim::oracle::Oracle;
+use crate::support::TestReader;
 
 pub const NAME: &str = "lists";
 
@@ -23,18 +23,18 @@ pub struct Stored {
     settings: Option<schema::RoomSettings>,
 }
 
-pub async fn read(reader: Reader, room: RoomId, users: Vec<UserId>) -> Result<Stored, Violation> {
+pub async fn read(TestReader { env, reader, .. }: TestReader, room: RoomId, users: Vec<UserId>) -> Result<Stored, Violation> {
     let failed = |error: store::Error| Violation { invariant: NAME, details: error.to_string() };
-    let rows = reader.records.list::<MemberRow>(Range::all(MemberRow::key_of(room, UserId::default()), 100)).await.map_err(failed)?;
+    let rows = env.records.list::<MemberRow>(Range::all(MemberRow::key_of(room, UserId::default()), 100)).await.map_err(failed)?;
     let mut listed = BTreeMap::new();
     for user in users {
-        if let Some((row, _)) = reader.records.fetch::<RoomListEntry>(RoomListEntry::key_of(user, room)).await.map_err(failed)? {
+        if let Some((row, _)) = env.records.fetch::<RoomListEntry>(RoomListEntry::key_of(user, room)).await.map_err(failed)? {
             listed.insert(user, row.role);
         }
     }
-    let size = reader.records.fetch::<RoomSize>(RoomSize::key_of(room)).await.map_err(failed)?;
-    let head = reader.records.fetch::<RoomHead>(RoomHead::key_of(reader.slot(room), room)).await.map_err(failed)?;
-    let settings = reader.records.fetch::<SettingsRow>(SettingsRow::key_of(room)).await.map_err(failed)?;
+    let size = env.records.fetch::<RoomSize>(RoomSize::key_of(room)).await.map_err(failed)?;
+    let head = env.records.fetch::<RoomHead>(RoomHead::key_of(reader.slot(room), room)).await.map_err(failed)?;
+    let settings = env.records.fetch::<SettingsRow>(SettingsRow::key_of(room)).await.map_err(failed)?;
     Ok(Stored {
         members: rows.into_iter().map(|(row, _)| (row.user, row.role)).collect(),
         listed,

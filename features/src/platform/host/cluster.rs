@@ -20,7 +20,7 @@ impl Host {
     }
 
     pub(crate) fn slots(&self) -> u16 {
-        self.node.reader().slots()
+        self.node.env().ring.slots()
     }
 
     pub(crate) fn slot_of(&self, room: RoomId) -> SlotId {
@@ -37,26 +37,26 @@ impl Host {
     }
 
     pub(crate) fn listen(&self, listener: Weak<dyn CommitListener>) {
-        self.node.reader().commits().subscribe(listener);
+        self.node.tails().commits.subscribe(listener);
     }
 
     pub(crate) fn listen_batched(&self, listener: Weak<dyn BatchListener>) {
-        self.node.reader().commits().subscribe_batched(listener);
+        self.node.tails().commits.subscribe_batched(listener);
     }
 
     /// Returns once every batch listener has received all earlier commits of this node.
     pub(crate) fn drain_commits(&self) {
-        self.node.reader().commits().drain();
+        self.node.tails().commits.drain();
     }
 
     /// The block up to which the slot's journal is projected. It is current only while this node serves the slot.
     pub(crate) fn watermark(&self, slot: SlotId) -> u64 {
-        self.node.reader().slot_tail(slot).watermark()
+        self.node.tails().slot(slot).watermark()
     }
 
     /// The slot's newest block that the listeners will have received after [`Self::drain_commits`]. Only one caller gets it.
     pub(crate) fn take_reported_block(&self, slot: SlotId) -> Option<u64> {
-        self.node.reader().slot_tail(slot).take_reported()
+        self.node.tails().slot(slot).take_reported()
     }
 
     pub(crate) fn slot_grants(&self) -> Vec<u64> {

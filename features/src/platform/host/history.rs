@@ -69,7 +69,7 @@ impl Host {
     pub(crate) async fn find_committed_unchecked(&self, user: UserId, header: RequestHeader) -> Result<Option<Arc<Event>>, Error> {
         let reader = self.node.reader();
         reader.read_barrier(header.room).await?;
-        let (floor, mut to) = match reader.records.fetch::<RequestKey>(RequestKey::key_of(header.room, user, header.cmid)).await? {
+        let (floor, mut to) = match self.node.env().records.fetch::<RequestKey>(RequestKey::key_of(header.room, user, header.cmid)).await? {
             Some((key, _)) => (key.seq - 1, key.seq),
             None => {
                 let head = reader.view(header.room).await?.map_or(0, |view| view.head);

@@ -25,8 +25,8 @@ use actors::Node;
 pub(crate) use actors::clock::TOLERANCE_MS as CLOCK_TOLERANCE_MS;
 pub(crate) use actors::error::code_of;
 pub(crate) use actors::history::empty_if_damaged;
-pub(crate) use actors::history::project::author_spans;
 pub(crate) use actors::node::RoomSelection;
+pub(crate) use actors::projector::author_spans;
 pub(crate) use actors::room::{reference_to, resolve_references};
 pub(crate) use actors::work::Meter;
 pub(crate) use actors::{BatchListener, CommitListener, Submission, View, canonical_emoji};
@@ -106,6 +106,6 @@ impl Host {
     }
 
     pub fn records(&self) -> &dyn Records {
-        &*self.node.reader().records
+        &*self.node.env().records
     }
 }

@@ -35,7 +35,7 @@ impl Host {
     }
 
     pub(crate) fn session_slot(&self, user: UserId) -> SlotId {
-        self.node.reader().session_slot(user)
+        self.node.env().router.session_slot(user)
     }
 
     pub fn subscribe(&self, topic: &'static str) -> broadcast::Receiver<String> {

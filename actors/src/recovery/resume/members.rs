@@ -10,8 +10,8 @@ use store::recovery::Position;
 use store::{Error, Records, RecordsExt, Row, Write};
 use uuid::Uuid;
 
-use crate::history::project::project;
-use crate::history::project::repair::{Repair, State, read_each, write_all};
+use crate::projector::{project, write_all};
+use crate::recovery::repair::{Repair, State, read_each};
 
 /// How far beyond all other tables a removal may lie.
 const LEAD_MAX: u64 = 1 << 20;

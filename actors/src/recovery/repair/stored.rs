@@ -1,12 +1,13 @@
 //! Reads a room's rows as they are stored: without its tail, and with any gaps.
 
 use schema::limits::HISTORY_BUCKET;
-use schema::record::{Annotation, HistoryRow, Key, RoomFloor, RoomHead, RoomSummary};
+use schema::record::{Annotation, Key, RoomFloor, RoomHead, RoomSummary};
 use schema::{Event, RoomId, SlotId};
 use store::records::decode;
 use store::recovery::Position;
 use store::{Error, Range, Records, RecordsExt, Row, Write};
 
+use crate::history::damage::readable_events;
 use crate::history::{empty_if_damaged, summary};
 
 /// Rows or ranges per store call.
@@ -88,35 +89,6 @@ impl StoredRoom<'_> {
     }
 }
 
-/// The readable events in `from..=to`, with their stamps.
-pub async fn readable_events(records: &dyn Records, room: RoomId, mut from: u64, to: u64) -> Result<Vec<(Event, u64)>, Error> {
-    let mut events = Vec::new();
-    while from <= to {
-        let last = to.min((HistoryRow::bucket(from) + 1) * HISTORY_BUCKET);
-        let first_key = HistoryRow::key_of(room, from);
-        let range = Range::all(first_key.clone(), (last + 1 - from) as usize).from(first_key.sort).to((last + 1).to_be_bytes().to_vec());
-        let rows = match records.scan(range).await {
-            Err(Error::Corrupt(_)) => rows_one_by_one(records, room, from, last).await?,
-            rows => rows?,
-        };
-        events.extend(rows.iter().filter_map(|row| Some((decode::<HistoryRow>(row).ok()?.0, row.stamp))));
-        from = last + 1;
-    }
-    Ok(events)
-}
-
-/// One row that cannot be decrypted fails a whole scan.
-async fn rows_one_by_one(records: &dyn Records, room: RoomId, from: u64, to: u64) -> Result<Vec<Row>, Error> {
-    let mut rows = Vec::new();
-    for seq in from..=to {
-        match records.get(HistoryRow::key_of(room, seq)).await {
-            Err(Error::Corrupt(_)) => {}
-            row => rows.extend(row?),
-        }
-    }
-    Ok(rows)
-}
-
 /// The range that follows a page of `PAGE_ROWS`, or `None` after a shorter one.
 pub fn next_page(page: &[Row]) -> Option<Range> {
     let last = &page.get(PAGE_ROWS - 1)?.key;
@@ -132,9 +104,3 @@ pub async fn read_each(records: &dyn Records, keys: &[Key]) -> Result<Vec<Option
     Ok(rows)
 }
 
-pub async fn write_all(records: &dyn Records, writes: Vec<Write>) -> Result<(), Error> {
-    for part in writes.chunks(PAGE_ROWS) {
-        records.put_many(part.to_vec()).await?;
-    }
-    Ok(())
-}

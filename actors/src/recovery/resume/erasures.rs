@@ -6,7 +6,7 @@ use schema::rest::ErasureStage;
 use store::records::decode;
 use store::{Error, Expect, Range, Records, RecordsExt};
 
-use crate::history::project::repair::{PAGE_ROWS, next_page};
+use crate::recovery::repair::{PAGE_ROWS, next_page};
 
 /// Far more than the ages of a snapshot's tables differ.
 const RECENT_MS: u64 = 24 * 3_600_000;

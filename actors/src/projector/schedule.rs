@@ -16,7 +16,10 @@ use tokio::time::Instant;
 
 use super::round::Batch;
 use crate::config::Config;
+use crate::confirmations::Confirmations;
+use crate::env::NodeEnv;
 use crate::history::Reader;
+use crate::journal::Tails;
 
 /// Events per round, over all slots. Rounds are short, so a slot with blocked appends does not wait long.
 const ROUND_EVENTS: usize = 4_096;
@@ -32,11 +35,13 @@ const BUSY_EVENTS: usize = 256;
 const BUSY_WAIT_MAX: Duration = Duration::from_secs(5);
 
 pub struct Projector {
+    pub env: Arc<NodeEnv>,
+    pub tails: Arc<Tails>,
     pub reader: Reader,
+    pub confirmations: Arc<Confirmations>,
     pub journal: Arc<dyn Journal>,
     /// Wakes the projector. A slot notifies it when its tail grows long.
-    pub projector_wakeup: Arc<Notify>,
-    pub config: Config,
+    pub wakeup: Arc<Notify>,
     /// Called after a slot's watermark has risen.
     pub projected: Box<dyn Fn(SlotId, u64) + Send + Sync>,
 }
@@ -70,12 +75,12 @@ impl Projector {
     async fn run_rounds(&self) {
         loop {
             // A wake-up from during the last run is usually stale. A tail that is still long repeats it with its next append.
-            self.projector_wakeup.notified().now_or_never();
+            self.wakeup.notified().now_or_never();
             self.wait_for_work().await;
             let mut pacing = Pacing::default();
             if !self.has_backlog() {
                 self.wait_for_run().await;
-                pacing = Pacing(Some(Instant::now() + self.config.projection_pacing));
+                pacing = Pacing(Some(Instant::now() + self.env.config.projection_pacing));
             }
             let ends = self.last_blocks(self.healthy_slots());
             // A failure is recorded on the slots of its round.
@@ -86,21 +91,21 @@ impl Projector {
     }
 
     async fn wait_for_work(&self) {
-        self.reader.commits().wait_until(|| self.has_work()).await;
+        self.tails.commits.wait_until(|| self.has_work()).await;
     }
 
     pub(super) fn has_work(&self) -> bool {
-        self.slots().any(|slot| self.reader.slot_tail(slot).span().is_some() || self.has_failed(slot))
+        self.slots().any(|slot| self.tails.slot(slot).span().is_some() || self.has_failed(slot))
     }
 
     /// Lets events collect until a tail is long, traffic is low, or `BUSY_WAIT_MAX` has passed.
     async fn wait_for_run(&self) {
-        let (delay_min, wait_max) = self.config.projection_interval;
+        let (delay_min, wait_max) = self.env.config.projection_interval;
         let started = Instant::now();
         let mut events = 0;
         tokio::time::sleep(delay_min).await;
-        while tokio::time::timeout(wait_max, self.projector_wakeup.notified()).await.is_err() {
-            let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.reader.slot_tail(slot).events()).sum());
+        while tokio::time::timeout(wait_max, self.wakeup.notified()).await.is_err() {
+            let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.tails.slot(slot).events()).sum());
             if events < before + BUSY_EVENTS || started.elapsed() >= BUSY_WAIT_MAX || self.has_backlog() {
                 return;
             }
@@ -108,11 +113,11 @@ impl Projector {
     }
 
     fn has_backlog(&self) -> bool {
-        let Config { tail_events_max, tail_bytes_max, node_tail_bytes_max, .. } = self.config;
+        let Config { tail_events_max, tail_bytes_max, node_tail_bytes_max, .. } = self.env.config;
         // Excludes bytes reserved by appends in flight, which cannot be projected yet.
         let mut node_bytes = 0;
         self.healthy_slots().any(|slot| {
-            let tail = self.reader.slot_tail(slot);
+            let tail = self.tails.slot(slot);
             let bytes = tail.bytes();
             node_bytes += bytes;
             tail.events() >= tail_events_max / BACKLOG_DIVISOR
@@ -126,7 +131,7 @@ impl Projector {
     }
 
     pub(super) fn slots(&self) -> impl Iterator<Item = SlotId> {
-        (0..self.config.slots).map(SlotId)
+        (0..self.env.config.slots).map(SlotId)
     }
 
     /// Projects everything that was in the tails before the call. Events that arrive meanwhile cannot keep it from returning. On a store
@@ -150,21 +155,21 @@ impl Projector {
     }
 
     async fn has_barrier(&self) -> Result<bool, Error> {
-        Ok(self.reader.records.write_barrier().await?.is_some())
+        Ok(self.env.records.write_barrier().await?.is_some())
     }
 
     /// The newest block of each slot that has a tail.
     fn last_blocks(&self, slots: impl IntoIterator<Item = SlotId>) -> Vec<(SlotId, u64)> {
-        slots.into_iter().filter_map(|slot| Some((slot, self.reader.slot_tail(slot).span()?.1))).collect()
+        slots.into_iter().filter_map(|slot| Some((slot, self.tails.slot(slot).span()?.1))).collect()
     }
 
     fn due_slots(&self, ends: &[(SlotId, u64)]) -> Vec<SlotId> {
-        let is_due = |slot, end| self.reader.slot_tail(slot).span().is_some_and(|(first, _)| first <= end);
+        let is_due = |slot, end| self.tails.slot(slot).span().is_some_and(|(first, _)| first <= end);
         ends.iter().filter(|(slot, end)| is_due(*slot, *end)).map(|(slot, _)| *slot).collect()
     }
 
     fn oldest_batches(&self, slots: &[SlotId], events: usize) -> Vec<Batch> {
-        slots.iter().filter_map(|slot| self.reader.slot_tail(*slot).oldest(events).map(|(block, events)| (*slot, block, events))).collect()
+        slots.iter().filter_map(|slot| self.tails.slot(*slot).oldest(events).map(|(block, events)| (*slot, block, events))).collect()
     }
 
     async fn project_up_to(&self, ends: Vec<(SlotId, u64)>, pacing: Pacing) -> Result<(), Error> {
@@ -173,7 +178,7 @@ impl Projector {
             if due.is_empty() {
                 return Ok(());
             }
-            let barrier = self.reader.records.write_barrier().await.inspect_err(|error| self.fail(&self.oldest_batches(&due, 1), error))?;
+            let barrier = self.env.records.write_barrier().await.inspect_err(|error| self.fail(&self.oldest_batches(&due, 1), error))?;
             // A barrier takes seconds, so one has to cover everything.
             let batches = if barrier.is_some() { self.oldest_batches(&due, usize::MAX) } else { self.plan_round(&due) };
             self.run_round(&batches, barrier, pacing).await?;
@@ -183,12 +188,12 @@ impl Projector {
     /// Writes each failed slot's rows separately. A slot rejoins the shared rounds as soon as it succeeds.
     async fn retry_failed(&self) -> Result<(), Error> {
         let failed = self.slots().filter(|slot| self.has_failed(*slot));
-        let (due, empty): (Vec<SlotId>, Vec<SlotId>) = failed.partition(|slot| self.reader.slot_tail(*slot).span().is_some());
+        let (due, empty): (Vec<SlotId>, Vec<SlotId>) = failed.partition(|slot| self.tails.slot(*slot).span().is_some());
         empty.into_iter().for_each(|slot| self.record(slot, &Ok(())));
         if due.is_empty() {
             return Ok(());
         }
-        let barrier = self.reader.records.write_barrier().await?;
+        let barrier = self.env.records.write_barrier().await?;
         let batches = self.oldest_batches(&due, ROUND_EVENTS);
         let mut written = Vec::new();
         for part in batches.chunks(CONCURRENT_RETRIES) {
@@ -204,7 +209,7 @@ impl Projector {
     }
 
     fn has_failed(&self, slot: SlotId) -> bool {
-        self.reader.slot_tail(slot).projection_failure.is_set()
+        self.tails.slot(slot).projection_failure.is_set()
     }
 
     fn healthy_slots(&self) -> impl Iterator<Item = SlotId> {
@@ -215,7 +220,7 @@ impl Projector {
     /// the fullest slots, whose appends would block first.
     fn plan_round(&self, due: &[SlotId]) -> Vec<Batch> {
         // A tail with only empty blocks counts as one event, or it would never be selected.
-        let sized = |slot| (self.reader.slot_tail(slot).events().max(1), slot);
+        let sized = |slot| (self.tails.slot(slot).events().max(1), slot);
         let mut quietest: Vec<(usize, SlotId)> = due.iter().copied().map(sized).collect();
         quietest.sort_unstable();
         // Without a backlog, the other slots collect more events until the next run.
@@ -228,7 +233,7 @@ impl Projector {
         allocate(ROUND_EVENTS - ROUND_DUE_EVENTS + unused, &fullest, &mut shares);
         let batch = |(_, slot): (usize, SlotId)| {
             let share = shares.get(&slot).filter(|share| **share > 0)?;
-            let (block, events) = self.reader.slot_tail(slot).oldest(*share)?;
+            let (block, events) = self.tails.slot(slot).oldest(*share)?;
             Some((slot, block, events))
         };
         fullest.into_iter().filter_map(batch).collect()

@@ -6,7 +6,7 @@ use store::records::RowPages;
 use store::{Error, Range, Records, Row, retry_bulk};
 
 use crate::history::damage::scan_readable;
-use crate::history::project::repair::{PAGE_ROWS, next_page};
+use crate::recovery::repair::{PAGE_ROWS, next_page};
 
 /// The partition of a request key: a room and a user. A database lists it with the sort key appended.
 const REQUEST_PARTITION_BYTES: usize = 32;

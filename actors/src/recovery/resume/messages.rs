@@ -8,8 +8,9 @@ use schema::{Event, EventBody};
 use store::{Error, RecordsExt, Write};
 
 use crate::history::erased;
-use crate::history::project::repair::{StoredRoom, write_all};
-use crate::history::project::{erasure, message_rows};
+use crate::recovery::repair::{StoredRoom};
+use crate::projector::{erasure, write_all};
+use crate::recovery::{message_rows};
 
 const PAGE_EVENTS: u64 = 512;
 

@@ -6,6 +6,7 @@
 //!
 //! Invariant: a watermark passes a change for a remote session only once the change is confirmed, or is in the outbox under a stored mark.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use store::locks::NodeMutex;
 use store::{Error, Expect, Put, RecordsExt};
 use uuid::Uuid;
 
-use super::Reader;
+use crate::env::NodeEnv;
 use crate::journal::for_each_change;
 use crate::routing::{ChangeId, UnconfirmedChanges, unannounced_change};
 
@@ -28,17 +29,18 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
 /// How many marks of a node's failed processes are kept.
 const FAILED_MARKS_MAX: usize = 8;
 
-#[derive(Default)]
-pub(super) struct Outbox {
-    changes: NodeMutex<UnconfirmedChanges>,
+/// Sends confirmation requests, and keeps the changes that are not confirmed yet.
+pub struct Confirmations {
+    env: Arc<NodeEnv>,
+    outbox: NodeMutex<UnconfirmedChanges>,
     /// The store may hold a mark of this process. Changed only under `last_mark`.
     is_marked: AtomicBool,
-    /// Counts the additions to `changes`.
+    /// Counts the additions to `outbox`.
     revision: AtomicU64,
     /// Has the last revision that was stored. It is held while the marks are written.
     last_mark: tokio::sync::Mutex<Option<Mark>>,
-    /// Held by the retry that has taken `changes`.
-    retry: tokio::sync::Mutex<()>,
+    /// Held by the retry that has taken `outbox`.
+    retry_lock: tokio::sync::Mutex<()>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -70,13 +72,24 @@ impl Record for Marks {
     }
 }
 
-impl Reader {
+impl Confirmations {
+    pub fn new(env: Arc<NodeEnv>) -> Self {
+        Self {
+            env,
+            outbox: NodeMutex::default(),
+            is_marked: AtomicBool::new(false),
+            revision: AtomicU64::new(0),
+            last_mark: tokio::sync::Mutex::default(),
+            retry_lock: tokio::sync::Mutex::default(),
+        }
+    }
+
     /// Must succeed before a watermark passes `events`. Errors: the mark could not be stored.
-    pub(super) async fn confirm_changes(&self, events: Vec<&Event>) -> Result<(), Error> {
+    pub(crate) async fn confirm_changes(&self, events: Vec<&Event>) -> Result<(), Error> {
         let mut unconfirmed = UnconfirmedChanges::default();
         for event in events {
             for_each_change(event, |user, (room, _, seq)| {
-                if self.session_owner(user) != self.ring.node() {
+                if self.env.router.session_owner(user).is_some() {
                     unconfirmed.changes.push((user, room, seq));
                 }
             });
@@ -104,13 +117,13 @@ impl Reader {
         if unconfirmed.is_empty() {
             return Ok(());
         }
-        self.outbox.changes.lock().merge(unconfirmed, |user| self.session_slot(user));
-        let revision = self.outbox.revision.fetch_add(1, Ordering::SeqCst) + 1;
-        let mut last_mark = self.outbox.last_mark.lock().await;
+        self.outbox.lock().merge(unconfirmed, |user| self.env.router.session_slot(user));
+        let revision = self.revision.fetch_add(1, Ordering::SeqCst) + 1;
+        let mut last_mark = self.last_mark.lock().await;
         let stored = last_mark.get_or_insert_with(|| Mark { process: Uuid::now_v7().as_u64_pair().1, revision: 0 });
         if stored.revision < revision {
-            let mark = Mark { revision: self.outbox.revision.load(Ordering::SeqCst), ..*stored };
-            self.outbox.is_marked.store(true, Ordering::Relaxed);
+            let mark = Mark { revision: self.revision.load(Ordering::SeqCst), ..*stored };
+            self.is_marked.store(true, Ordering::Relaxed);
             self.replace_mark(mark.process, Some(mark)).await?;
             *stored = mark;
         }
@@ -119,31 +132,31 @@ impl Reader {
 
     pub(crate) fn has_unconfirmed_changes(&self) -> bool {
         // A caller that was cancelled may have left changes without a mark.
-        self.outbox.is_marked.load(Ordering::Relaxed) || !self.outbox.changes.lock().is_empty()
+        self.is_marked.load(Ordering::Relaxed) || !self.outbox.lock().is_empty()
     }
 
-    pub(crate) fn is_retrying_confirmations(&self) -> bool {
-        self.outbox.retry.try_lock().is_err()
+    pub(crate) fn is_retrying(&self) -> bool {
+        self.retry_lock.try_lock().is_err()
     }
 
     /// Sends the outbox to the current session owners, and removes the mark once it is empty. `confirm_locally` takes the changes of
     /// sessions that have moved here. The future must not be cancelled.
-    pub(crate) async fn retry_confirmations(&self, confirm_locally: impl Fn(&UnconfirmedChanges) -> bool) {
-        let _retry = self.outbox.retry.lock().await;
-        let taken = std::mem::take(&mut *self.outbox.changes.lock());
+    pub(crate) async fn retry(&self, confirm_locally: impl Fn(&UnconfirmedChanges) -> bool) {
+        let _retry = self.retry_lock.lock().await;
+        let taken = std::mem::take(&mut *self.outbox.lock());
         let failed = self.send_confirmations(taken, confirm_locally).await;
-        let last_mark = self.outbox.last_mark.lock().await;
-        self.outbox.changes.lock().merge(failed, |user| self.session_slot(user));
-        let is_done = self.outbox.is_marked.load(Ordering::Relaxed) && self.outbox.changes.lock().is_empty();
+        let last_mark = self.last_mark.lock().await;
+        self.outbox.lock().merge(failed, |user| self.env.router.session_slot(user));
+        let is_done = self.is_marked.load(Ordering::Relaxed) && self.outbox.lock().is_empty();
         let Some(mark) = last_mark.filter(|_| is_done) else { return };
         if self.replace_mark(mark.process, None).await.is_ok() {
-            self.outbox.is_marked.store(false, Ordering::Relaxed);
+            self.is_marked.store(false, Ordering::Relaxed);
         }
     }
 
     /// The marks of the node's processes that have unconfirmed changes, or had some when they failed.
     pub(crate) async fn marks_of(&self, node: NodeId) -> Result<Vec<Mark>, Error> {
-        let stored = self.records.fetch::<Marks>(Marks::key_of(node)).await?;
+        let stored = self.env.records.fetch::<Marks>(Marks::key_of(node)).await?;
         Ok(stored.map(|(row, _)| row.marks).unwrap_or_default())
     }
 
@@ -154,14 +167,14 @@ impl Reader {
         confirm_locally: impl Fn(&UnconfirmedChanges) -> bool,
     ) -> UnconfirmedChanges {
         let mut calls = Vec::new();
-        for (owner, part) in unconfirmed.into_requests(|user| self.session_slot(user), |slot| self.ring.placement(slot).owner) {
-            if owner != self.ring.node() || !confirm_locally(&part) {
+        for (owner, part) in unconfirmed.into_requests(|user| self.env.router.session_slot(user), |slot| self.env.ring.placement(slot).owner) {
+            if owner != self.env.ring.node() || !confirm_locally(&part) {
                 calls.push(self.request_confirmation(owner, part));
             }
         }
         let mut failed = UnconfirmedChanges::default();
         for part in join_all(calls).await.into_iter().flatten() {
-            failed.merge(part, |user| self.session_slot(user));
+            failed.merge(part, |user| self.env.router.session_slot(user));
         }
         failed
     }
@@ -169,21 +182,21 @@ impl Reader {
     /// Returns `part` if `owner` did not confirm it.
     async fn request_confirmation(&self, owner: NodeId, part: UnconfirmedChanges) -> Option<UnconfirmedChanges> {
         let request = ExtraRequest::ConfirmChanges { changes: part.changes.clone(), slots: part.slots.iter().copied().collect() };
-        let response = tokio::time::timeout(CONFIRM_TIMEOUT, self.peers.rpc_extra(owner, &request)).await;
+        let response = tokio::time::timeout(CONFIRM_TIMEOUT, self.env.peers.rpc_extra(owner, &request)).await;
         (!matches!(response, Ok(Some(ExtraResponse::ConfirmChanges {})))).then_some(part)
     }
 
     /// The write is conditional, so that one which timed out cannot undo a later one.
     async fn replace_mark(&self, process: u64, mark: Option<Mark>) -> Result<(), Error> {
-        let node = self.ring.node();
-        let (mut marks, expect) = match self.records.fetch::<Marks>(Marks::key_of(node)).await? {
+        let node = self.env.ring.node();
+        let (mut marks, expect) = match self.env.records.fetch::<Marks>(Marks::key_of(node)).await? {
             Some((row, version)) => (row.marks, Expect::Version(version)),
             None => (Vec::new(), Expect::Absent),
         };
         marks.retain(|other| other.process != process);
         marks.drain(..marks.len().saturating_sub(FAILED_MARKS_MAX));
         marks.extend(mark);
-        match self.records.store(&Marks { node, marks }, expect).await? {
+        match self.env.records.store(&Marks { node, marks }, expect).await? {
             Put::Done { .. } => Ok(()),
             _ => Err(Error::Unknown("the record of unconfirmed membership changes was written concurrently".into())),
         }

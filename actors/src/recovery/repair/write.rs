@@ -7,10 +7,11 @@ use schema::record::{DroppedEvents, DroppedRequests, ERASURE_STAMP, HistoryRow};
 use schema::{Event, EventBody};
 use store::{Error, RecordsExt, Write};
 
-use super::{Repair, StoredRoom, write_all};
+use super::{Repair, StoredRoom};
+use crate::projector::{erasure, write_all};
 use crate::clock::now_ms;
 use crate::history::erased;
-use crate::history::project::{erasure, message_rows};
+use crate::recovery::{message_rows};
 
 /// Returns the seqs of the events that could be stored only without their content.
 pub async fn events(repair: Repair<'_>, events: &[Event], floor: u64) -> Result<Vec<u64>, Error> {

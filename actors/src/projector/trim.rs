@@ -31,7 +31,7 @@ impl Projector {
         let interval = (segment_age / SWEEPS_PER_SEGMENT).clamp(Duration::from_millis(500), Duration::from_secs(30));
         let mut durable = HashMap::new();
         loop {
-            self.reader.commits().wait_until(|| self.has_work() || !self.untrimmed(&durable).is_empty()).await;
+            self.tails.commits.wait_until(|| self.has_work() || !self.untrimmed(&durable).is_empty()).await;
             tokio::time::sleep(interval).await;
             let ready = self.secure_watermarks(self.untrimmed(&durable), &mut durable).await;
             let gap = interval / STAGGER_DIVISOR / ready.len().max(1) as u32;
@@ -54,13 +54,13 @@ impl Projector {
     fn untrimmed(&self, durable: &HashMap<SlotId, Durable>) -> Vec<Watermark> {
         let is_empty = |slot, block| block == 0 || durable.get(&slot).is_some_and(|durable| durable.is_empty && durable.block == block);
         let served = self.slots().filter(|slot| self.reader.is_serving(*slot));
-        let watermarks = served.map(|slot| Watermark { slot, block: self.reader.slot_tail(slot).watermark() });
+        let watermarks = served.map(|slot| Watermark { slot, block: self.tails.slot(slot).watermark() });
         watermarks.filter(|watermark| !is_empty(watermark.slot, watermark.block)).collect()
     }
 
     /// Asks the store, because it seals segments by its own clock.
     async fn is_journal_empty(&self, slot: SlotId) -> bool {
-        !self.reader.slot_tail(slot).trim_failure.is_set() && self.journal.read(slot, 1, 1).await.is_ok_and(|blocks| blocks.is_empty())
+        !self.tails.slot(slot).trim_failure.is_set() && self.journal.read(slot, 1, 1).await.is_ok_and(|blocks| blocks.is_empty())
     }
 
     /// Returns the watermarks that the journals may be trimmed to. `durable` remembers them between sweeps.
@@ -84,8 +84,8 @@ impl Projector {
 
     /// Makes the watermarks durable, as they are plain writes. If one were lost after a trim, the next owner would look for dropped blocks.
     async fn rewrite(&self, watermarks: &[Watermark]) -> Result<Vec<Result<(), Error>>, Error> {
-        let Some(barrier) = self.reader.records.write_barrier().await? else { return Ok(vec![Ok(()); watermarks.len()]) };
-        let writes: Vec<_> = watermarks.iter().map(|watermark| self.reader.records.raise(watermark, watermark.block)).collect();
+        let Some(barrier) = self.env.records.write_barrier().await? else { return Ok(vec![Ok(()); watermarks.len()]) };
+        let writes: Vec<_> = watermarks.iter().map(|watermark| self.env.records.raise(watermark, watermark.block)).collect();
         let results = join_all(writes).await;
         barrier.await?;
         Ok(results)
@@ -97,6 +97,6 @@ impl Projector {
     }
 
     fn record_trim(&self, slot: SlotId, result: &Result<(), Error>) {
-        self.reader.slot_tail(slot).trim_failure.record(slot, "journal trim", result);
+        self.tails.slot(slot).trim_failure.record(slot, "journal trim", result);
     }
 }

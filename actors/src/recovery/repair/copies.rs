@@ -11,7 +11,8 @@ use store::{Error, Journal};
 
 use super::{Repair, Scan};
 use crate::history::erased;
-use crate::history::project::{erasure, journal_events};
+use crate::recovery::{journal_events};
+use crate::projector::{erasure};
 
 /// With more, the repair fails until the journal is trimmed.
 const UNREADABLE_BLOCKS_MAX: u32 = 64;

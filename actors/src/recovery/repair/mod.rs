@@ -26,8 +26,8 @@ use copies::Copies;
 use effects::Effects;
 use scan::{Gap, Scan};
 pub(super) use state::State;
-pub(super) use stored::{PAGE_ROWS, next_page, read_each, write_all};
-pub(crate) use stored::{StoredRoom, readable_events};
+pub(super) use stored::{PAGE_ROWS, next_page, read_each};
+pub(crate) use stored::StoredRoom;
 
 /// What a repair did, or would do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,25 +9,14 @@ use store::records::decode;
 use store::{Error, Range, Records, Row, Write};
 
 use super::history::edit_sort;
-use super::newest_only;
-use super::repair::{readable_events, write_all};
-use crate::history::damage::scan_each;
-use crate::history::{empty_if_damaged, erased};
+use super::{newest_only, write_all};
+use crate::history::damage::{readable_events, scan_each};
+use crate::history::{empty_if_damaged, erased, removes_text};
 
 /// Edits of a message that are read per store call. The first call is shared with other messages.
 const FIRST_EDITS_PAGE: usize = 16;
 const EDITS_PAGE: usize = 1_000;
 pub const REMOVALS_PER_READ: usize = 64;
-
-/// Whether the event is a deletion, or an edit that removes the message's earlier text from the store.
-pub fn removes_text(event: &Event, keeps_edit_history: bool) -> bool {
-    match event.body {
-        EventBody::Delete { .. } => true,
-        // A repeated import recognises its own edits.
-        EventBody::Edit { .. } => event.is_redaction() || (!keeps_edit_history && !event.is_imported_edit()),
-        _ => false,
-    }
-}
 
 /// Writes the rows for the removals among `events`.
 pub async fn apply(records: &dyn Records, events: &[Event], keeps_edit_history: bool) -> Result<(), Error> {

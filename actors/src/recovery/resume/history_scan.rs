@@ -16,7 +16,7 @@ use super::audit::Audit;
 use super::checkpoint::Progress;
 use super::survey::room_in;
 use super::verify::is_placeholder;
-use crate::history::project::repair::Repair;
+use crate::recovery::repair::Repair;
 
 /// Pages of several partitions alternate, and the audit of a room whose last events are missing never ends. The oldest one is dropped.
 const OPEN_AUDITS_MAX: usize = 128;

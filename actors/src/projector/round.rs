@@ -11,13 +11,11 @@ use schema::record::{MentionRow, RoomSummary, Watermark};
 use schema::{Event, EventBody, RoomId, SlotId};
 use store::{Barrier, Error, RecordsExt, SegmentLimits, Write};
 
-use super::projector::Pacing;
-use super::{Projector, erasure, head_row, newest_only, rows};
-use crate::history::summary;
+use super::schedule::Pacing;
+use super::{Projector, ROWS_MAX, erasure, head_row, newest_only, rows};
+use crate::history::{removes_text, summary};
 use crate::telemetry::metrics::metrics;
 
-/// Rows per store call. The store interleaves calls of this size with appends.
-const ROWS_MAX: usize = 128;
 /// Events converted to rows between yields, because a message in flight may be waiting for this thread.
 const PART_EVENTS: usize = ROWS_MAX;
 /// Rows written at once, unless the round is paced.
@@ -60,9 +58,9 @@ impl Projector {
         self.write(head_rows(batches), pacing).await?;
         let events = batches.iter().flat_map(|(_, _, events)| events);
         let removals: Vec<Arc<Event>> =
-            events.filter(|event| erasure::removes_text(event, self.reader.keeps_edit_history())).cloned().collect();
+            events.filter(|event| removes_text(event, self.reader.keeps_edit_history())).cloned().collect();
         for part in removals.chunks(erasure::REMOVALS_PER_READ) {
-            let writes = erasure::rows(&*self.reader.records, part).await?;
+            let writes = erasure::rows(&*self.env.records, part).await?;
             self.write(writes, pacing).await?;
         }
         Ok(())
@@ -96,22 +94,22 @@ impl Projector {
         let trim_every = if pacing.is_regular() { (SegmentLimits::current().blocks / TRIMS_PER_SEGMENT).max(1) } else { 1 };
         // With a barrier, the watermark needs a wait of its own, so trimming is left to the sweep.
         let trim_every = barrier.is_none().then_some(trim_every);
-        let synced = barrier.unwrap_or_else(|| self.reader.records.sync());
+        let synced = barrier.unwrap_or_else(|| self.env.records.sync());
         synced.await.inspect_err(|error| self.fail(batches, error))?;
-        self.reader.confirm_changes(membership_events(batches)).await.inspect_err(|error| self.fail(batches, error))?;
+        self.confirmations.confirm_changes(membership_events(batches)).await.inspect_err(|error| self.fail(batches, error))?;
         let watermarks = batches.iter().map(|(slot, block, _)| Write::put(&Watermark { slot: *slot, block: *block }, *block));
         // After a failure each slot raises its own, so that one slot's fault does not hold back the others.
-        let is_raised = batches.len() > 1 && self.reader.records.put_max_many(watermarks.collect()).await.is_ok();
+        let is_raised = batches.len() > 1 && self.env.records.put_max_many(watermarks.collect()).await.is_ok();
         let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, is_raised, trim_every)).collect();
         join_all(raises).await.into_iter().collect()
     }
 
     /// Also trims the journal if the watermark passes a multiple of `trim_every` blocks.
     async fn raise(&self, slot: SlotId, block: u64, is_raised: bool, trim_every: Option<u64>) -> Result<(), Error> {
-        let raised = if is_raised { Ok(()) } else { self.reader.records.raise(&Watermark { slot, block }, block).await };
+        let raised = if is_raised { Ok(()) } else { self.env.records.raise(&Watermark { slot, block }, block).await };
         self.record(slot, &raised);
         raised?;
-        let tail = self.reader.slot_tail(slot);
+        let tail = self.tails.slot(slot);
         let is_trim_due = trim_every.is_some_and(|blocks| block / blocks > tail.watermark() / blocks);
         tail.drop_upto(block);
         (self.projected)(slot, block);
@@ -123,9 +121,9 @@ impl Projector {
     }
 
     pub(super) fn record(&self, slot: SlotId, result: &Result<(), Error>) {
-        self.reader.slot_tail(slot).projection_failure.record(slot, "projection", result);
+        self.tails.slot(slot).projection_failure.record(slot, "projection", result);
         if result.is_err() {
-            self.reader.commits().wake_waiters();
+            self.tails.commits.wake_waiters();
         }
     }
 
@@ -138,7 +136,7 @@ impl Projector {
         let mut writes = writes.into_iter().peekable();
         let mut calls = Vec::new();
         while writes.peek().is_some() {
-            let call = self.reader.records.put_many(writes.by_ref().take(ROWS_MAX).collect());
+            let call = self.env.records.put_many(writes.by_ref().take(ROWS_MAX).collect());
             if self.should_pace(pacing) {
                 call.await?;
                 tokio::time::sleep(PACED_WRITE_DELAY).await;

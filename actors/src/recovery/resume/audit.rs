@@ -15,8 +15,9 @@ use store::Write;
 use super::checksum::{Checksum, SummaryContent, key_hash};
 use super::messages::{is_swept, redacted_copy};
 use super::survey::Extent;
-use crate::history::project::repair::State;
-use crate::history::project::{author_spans, message_rows};
+use crate::recovery::repair::State;
+use crate::recovery::{message_rows};
+use crate::projector::{author_spans};
 use crate::history::summary;
 
 /// The winning write to a row, without its key and value.
