@@ -32,7 +32,10 @@ test('connections that gain nothing back off, and one that brings an event reset
 
 test('pages shrink until the network carries them', async () => {
   store('a', 300);
-  server.refuse = (name, { limit }) => void (name === 'history' && limit! > 30 && server.disconnect());
+  server.refuse = (name, { limit }) => {
+    if (name === 'history' && limit! > 30) server.disconnect();
+    return undefined;
+  };
   const { seqs } = await listen(server, { positions: START });
   await advance(30_000);
   expect(seqs.a).toEqual(range(2, 301));
