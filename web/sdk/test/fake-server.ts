@@ -167,6 +167,7 @@ export class FakeServer {
     else if (request.service === 'draft') this.onConditionalDraft(socket, request);
     else if (name === 'subscribe' && !room) socket.push({ error: { id, code: 'bad_request', message: 'no room' } });
     else if (name === 'subscribe') this.onSubscribe(socket, request);
+    else if (name === 'messages') socket.push({ viewer_page: { id, ...this.viewerPage(request) } });
     else if (name === 'rpc')
       socket.push({ rpc: { id, data: JSON.stringify({ token: `resume-${this.all('rpc').length}`, expires_in_s: 540 }) } });
     else if (name === 'state_hash') socket.push({ error: { id, code: 'busy', message: 'busy' } });
@@ -200,12 +201,18 @@ export class FakeServer {
     if (!known) this.broadcast(room, { event });
   }
 
+  private viewerPage(query: Pick<Request, 'room' | 'before' | 'limit'>) {
+    const { room, from, to, head, events } = this.page(query);
+    const messages = events.filter(({ body }) => typeof body !== 'string' && 'message' in body).map((event) => ({ event }));
+    return { room, from, to, head, messages, totals: [], own: [], authors: [ME, OTHER].map((user) => ({ user, name: user })) };
+  }
+
   private onSubscribe(socket: FakeSocket, { room, after }: Request): void {
-    const [{ installation }, authors] = [this, [ME, OTHER].map((user) => ({ user, name: user }))];
+    const { installation } = this;
+    const { messages, authors } = this.viewerPage({ room });
     const start = after === undefined ? 'recent' : 'skipped';
     const page = this.page({ room });
     const first = { ...page, start, installation, authors, heartbeat_ms: 30_000 };
-    const messages = page.events.filter(({ body }) => typeof body !== 'string' && 'message' in body).map((event) => ({ event }));
     const snapshot = { ...first, events: [], messages, options: {}, pins: [], totals_from: 1, totals: [] };
     socket.push(socket.hasTotals ? { snapshot } : { subscribed: first });
   }

@@ -213,7 +213,7 @@ internal class ClientTest : ClientFixture() {
             delay(1)
             val first = socket.sent(type).single()
             socket.closeWith(1001)
-            delay(1_000)
+            delay(2_000)
             socket.ready()
             delay(1)
             val second = types.flatMap(socket::sent).single()
