@@ -349,7 +349,7 @@ impl Core {
         let Some(policy) = policy.filter(|_| !is_imported) else { return Decision::Admit(event) };
         let mut is_moderator = None;
         loop {
-            match policy.rule(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
+            match policy.review(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
                 Ruling::Allow => return Decision::Admit(event),
                 Ruling::NeedRole if is_moderator.is_none() => {
                     match rules::is_moderator(&self.state, &undecided.request, &undecided.facts) {

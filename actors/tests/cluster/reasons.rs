@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::room::policy::{Candidate, Policy, Review, Ruling};
+use actors::room::policy::{Candidate, Policy, Ruling};
 use actors::worker_queue::WorkerCommand;
 use actors::{Destination, Submission};
 use schema::ServerEvent;
@@ -18,11 +18,7 @@ fn denial() -> RequestError {
 struct DenyAll;
 
 impl Policy for DenyAll {
-    fn review(&self, candidate: &Candidate<'_>) -> Review {
-        self.rule(candidate).into()
-    }
-
-    fn rule(&self, _: &Candidate<'_>) -> Ruling {
+    fn review(&self, _: &Candidate<'_>) -> Ruling {
         Ruling::Deny(denial())
     }
 }

@@ -19,7 +19,7 @@ use super::rules::{History, Post};
 use super::scope::Scope;
 use super::{Blocks, Reported, SERVER, Settings};
 use crate::audit::Audit;
-use crate::platform::host::access::{Candidate, Load, Policy, Review, Ruling, Subject};
+use crate::platform::host::access::{Candidate, Load, Policy, Ruling, Subject};
 use crate::tenants::Tenants;
 use crate::{Error, Host, now_ms};
 
@@ -53,11 +53,7 @@ pub struct Enforcer {
 }
 
 impl Policy for Enforcer {
-    fn review(&self, candidate: &Candidate<'_>) -> Review {
-        self.rule(candidate).into()
-    }
-
-    fn rule(&self, candidate: &Candidate<'_>) -> Ruling {
+    fn review(&self, candidate: &Candidate<'_>) -> Ruling {
         let is_imported = matches!(&candidate.event.body, EventBody::Message(message) if message.origin.is_some());
         if is_imported || candidate.event.user == UserId::SYSTEM {
             return Ruling::Allow;

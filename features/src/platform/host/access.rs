@@ -3,7 +3,7 @@
 use std::sync::Weak;
 
 pub(crate) use actors::restrictions::{Concealed, Explanation, Load, RestrictionSource, Subject};
-pub(crate) use actors::room::policy::{Candidate, Policy, Review, Ruling};
+pub(crate) use actors::room::policy::{Candidate, Policy, Ruling};
 use schema::access::RoomAccess;
 use schema::authz::Action;
 use schema::refusal::RequestError;
