@@ -182,11 +182,7 @@ impl Actor for SessionActor {
             SessionMessage::ClientInput { pending_response: Some(_), .. }
                 if state.moved_during_load || state.is_new_owner_unreachable() => {}
             SessionMessage::ClientInput { input, pending_response } => {
-                let precondition = pending_response.as_ref().and_then(PendingResponse::precondition);
-                match precondition.and_then(|precondition| state.core().draft_conflict(&input, precondition)) {
-                    Some((connection, events)) => events.into_iter().for_each(|event| state.ctx.subscribers.send(connection, event)),
-                    None => state.step(input).await,
-                }
+                state.step(input).await;
                 pending_response.into_iter().for_each(PendingResponse::complete);
             }
             SessionMessage::Save { answer: response } => {

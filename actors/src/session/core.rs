@@ -86,6 +86,8 @@ pub enum Input {
         id: u32,
         room: RoomId,
         text: String,
+        /// Set for a conditional write, which is refused if the draft has changed.
+        precondition: Option<Precondition>,
     },
     Presence {
         connection: ConnectionId,
@@ -229,18 +231,6 @@ impl Core {
         settled && !self.rooms.is_dirty()
     }
 
-    /// The response to a draft that must not be handled because its precondition fails. It begins with the current draft, whose broadcast
-    /// the connection may have missed.
-    pub(super) fn draft_conflict(&self, input: &Input, precondition: &Precondition) -> Option<(ConnectionId, Vec<ServerEvent>)> {
-        let Input::Draft { connection, id, room, text } = input else { return None };
-        let current = self.room(*room)?.draft;
-        if precondition.allows(&current, text) {
-            return None;
-        }
-        let draft = ServerEvent::Draft(Draft { room: *room, text: current });
-        Some((*connection, vec![draft, ServerEvent::Error(DRAFT_CHANGED.refusal(*id))]))
-    }
-
     pub fn handle(&mut self, input: Input, elapsed_ms: u64, effects: &mut Vec<Effect>) {
         self.recent_mentions.expire(elapsed_ms);
         match input {
@@ -292,7 +282,9 @@ impl Core {
                 effects.push(Effect::Send { connection, event: ServerEvent::Error(reason.refusal(id)) });
             }
             Input::Unread { connection, id, room, from } => self.handle_unread(connection, id, room, from, effects),
-            Input::Draft { connection, id, room, text } => self.handle_draft(connection, id, room, text, effects),
+            Input::Draft { connection, id, room, text, precondition } => {
+                self.handle_draft(connection, id, room, text, precondition, effects);
+            }
             Input::Presence { connection, id, status } => {
                 // A user cannot choose `Offline`, which only results from closing the last connection.
                 let chosen = if status == Status::Offline { Status::Invisible } else { status };
@@ -365,9 +357,18 @@ impl Core {
         self.broadcast_marker(None, room, effects);
     }
 
-    fn handle_draft(&mut self, connection: ConnectionId, id: u32, room: RoomId, text: String, effects: &mut Vec<Effect>) {
+    fn handle_draft(&mut self, connection: ConnectionId, id: u32, room: RoomId, text: String, precondition: Option<Precondition>, effects: &mut Vec<Effect>) {
         if !self.rooms.has(room) {
             return refuse(connection, id, ErrorCode::NotFound, effects);
+        }
+        if let Some(precondition) = precondition
+            && let Some(current) = self.room(room).map(|entry| entry.draft)
+            && !precondition.allows(&current, &text)
+        {
+            // The current draft comes first, because the connection may have missed its broadcast.
+            effects.push(Effect::Send { connection, event: ServerEvent::Draft(Draft { room, text: current }) });
+            effects.push(Effect::Send { connection, event: ServerEvent::Error(DRAFT_CHANGED.refusal(id)) });
+            return;
         }
         if text.len() > limits::TEXT_BYTES_MAX {
             return refuse(connection, id, ErrorCode::TooLong, effects);

@@ -4,24 +4,21 @@ use std::sync::Arc;
 
 use cluster::NodeId;
 use schema::ConnectionId;
-use schema::draft::Precondition;
 
 use crate::delivery::subscribers::Subscribers;
-pub use crate::delivery::unavailable;
+use crate::delivery::unavailable;
 use crate::routing::Peers;
 
 /// Responds `unavailable` if dropped before completion, as when the session moves. The request is safe to retry.
 pub struct PendingResponse {
     requester: Option<(ConnectionId, u32, Arc<Subscribers>)>,
-    /// That of a conditional draft write. `Input` and `SessionMessage` are released, so they cannot carry it.
-    precondition: Option<Precondition>,
     /// Set while a local connection's request is listed in `Peers::session_requests`.
     listing: Option<(ConnectionId, u32, Arc<Peers>)>,
 }
 
 impl PendingResponse {
     pub fn new(connection: ConnectionId, id: u32, subscribers: Arc<Subscribers>) -> Self {
-        Self { requester: Some((connection, id, subscribers)), precondition: None, listing: None }
+        Self { requester: Some((connection, id, subscribers)), listing: None }
     }
     /// Lists a local connection's request like a forwarded one, so that a room's state which overtakes it is known to be outdated.
     pub(super) fn listed(mut self, peers: &Arc<Peers>, local_node: NodeId) -> Self {
@@ -32,13 +29,6 @@ impl PendingResponse {
             self.listing = Some((connection, id, peers.clone()));
         }
         self
-    }
-    pub(super) fn with_precondition(mut self, precondition: Option<Precondition>) -> Self {
-        self.precondition = precondition;
-        self
-    }
-    pub(super) fn precondition(&self) -> Option<&Precondition> {
-        self.precondition.as_ref()
     }
     /// Records that the session has responded.
     pub fn complete(mut self) {

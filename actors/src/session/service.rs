@@ -101,13 +101,13 @@ impl Sessions {
         is_beyond_head: bool,
         precondition: Option<Precondition>,
     ) {
-        match to_input(connection, event, is_beyond_head) {
+        match to_input(connection, event, is_beyond_head, precondition) {
             Some(input) if self.handle_passively(user, &input) => {}
             Some(input) => {
                 let pending_response =
                     input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
                 let pending_response = pending_response
-                    .map(|pending_response| pending_response.with_precondition(precondition).listed(&self.env.peers, self.env.ring.node()));
+                    .map(|pending_response| pending_response.listed(&self.env.peers, self.env.ring.node()));
                 self.send_to_session(user, SessionMessage::ClientInput { input, pending_response });
             }
             None => metrics().unknown_peer_messages.increment(1),
@@ -164,13 +164,13 @@ impl Sessions {
 }
 
 /// Returns `None` for an event that sessions do not handle. A peer that forwards one runs a newer release.
-fn to_input(connection: ConnectionId, event: ClientEvent, is_beyond_head: bool) -> Option<Input> {
+fn to_input(connection: ConnectionId, event: ClientEvent, is_beyond_head: bool, precondition: Option<Precondition>) -> Option<Input> {
     Some(match event {
         ClientEvent::Read(e) if is_beyond_head => Input::MarkerBeyondHead { connection, id: e.id, room: e.room },
         ClientEvent::Unread(e) if is_beyond_head => Input::MarkerBeyondHead { connection, id: e.id, room: e.room },
         ClientEvent::Read(e) => Input::Read { connection: Some(connection), id: e.id, room: e.room, seq: e.seq, ordinal: e.ordinal },
         ClientEvent::Unread(e) => Input::Unread { connection, id: e.id, room: e.room, from: e.from },
-        ClientEvent::Draft(e) => Input::Draft { connection, id: e.id, room: e.room, text: e.text },
+        ClientEvent::Draft(e) => Input::Draft { connection, id: e.id, room: e.room, text: e.text, precondition },
         ClientEvent::Presence(e) => Input::Presence { connection, id: e.id, status: e.status },
         _ => return None,
     })
