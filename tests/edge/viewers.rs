@@ -218,18 +218,26 @@ fn an_anonymous_viewer_of_level_5_gets_a_heartbeat_at_once_and_may_answer() {
 }
 
 #[test]
+fn subscribe_reports_the_connections_user_and_level() {
+    let edge = TestEdge::new();
+    for expected_level in [4, 5] {
+        let (mut client, _) = edge.member_at(&format!("/v1/ws?level={expected_level}"), Format::Json, user(1), &[]);
+        client.send_text(&json!({ "subscribe": { "id": 7, "room": room(1) } }).to_string());
+        let WorkerEvent::Viewer(ViewerEvent::Subscribe { user: viewer, level, .. }) = edge.next_worker_event() else { panic!("no request") };
+        assert_eq!((viewer, level), (Some(user(1)), expected_level));
+    }
+}
+
+#[test]
 fn each_connection_gets_reactions_as_events_or_as_totals_by_its_level_and_role() {
     let edge = TestEdge::new();
     let connect = |level: u8, n: u8, rooms: &[RoomId]| edge.member_at(&format!("/v1/ws?level={level}"), Format::Json, user(n), rooms);
-    let [(old, old_id), (new, new_id)] = [connect(4, 1, &[]), connect(5, 2, &[])];
     let mut clients = [
-        subscribe(&edge, old, false),
-        subscribe(&edge, new, false),
+        subscribe(&edge, connect(4, 1, &[]).0, false),
+        subscribe(&edge, connect(5, 2, &[]).0, false),
         connect(5, 3, &[room(1)]).0,
         subscribe(&edge, connect(5, 4, &[room(1)]).0, false),
     ];
-    let reported = [old_id, new_id].map(|connection| edge.queues[0].snapshot_viewer(connection).and_then(|viewer| viewer.user));
-    assert_eq!(reported, [None, Some(user(2))]);
 
     let body = EventBody::React { target: 1, emoji: "👍".into(), on: true };
     let like = Event { room: room(1), seq: 2, ordinal: 1, at: 2, user: user(9), cmid: Default::default(), body };

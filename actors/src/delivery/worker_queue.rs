@@ -13,11 +13,10 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::access::ViewerPolicy;
 use schema::frames::{ExtraServerEvent, SNAPSHOT_LEVEL};
-use schema::hash::FastMap;
 use schema::refusal::RequestError;
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, IntegrationId, RoomId, ServerEvent, UserId};
-use tokio::sync::oneshot;
+use tokio::sync::mpsc;
 
 pub use super::routed_receipts::RoutedReceipts;
 pub use crate::history::EncodedPage;
@@ -143,6 +142,12 @@ pub enum WorkerCommand {
     Leave {
         connection: ConnectionId,
         room: RoomId,
+    },
+    /// Asks to which rooms the connection is subscribed as a member. There is no response if it has closed. The channel is not a oneshot,
+    /// because commands are cloned.
+    ListRooms {
+        connection: ConnectionId,
+        response: mpsc::Sender<Vec<RoomId>>,
     },
     /// The initial sync: `ready` and the missed events. Whatever the worker has buffered since the connection's first `Join` follows it.
     InitialSync {
@@ -281,26 +286,6 @@ struct Inbox {
     queue: Mutex<Queue>,
     bytes_max: usize,
     delay_ms: AtomicU32,
-    /// By slab index, so that a later connection replaces the entry of a closed one.
-    snapshot_viewers: Mutex<FastMap<u32, SnapshotViewer>>,
-    /// `None` until the worker first takes them. A worker that was written for an earlier release never does.
-    rooms_queries: Mutex<Option<Vec<RoomsQuery>>>,
-}
-
-/// Asks an I/O worker to which rooms a connection is subscribed as a member. [`WorkerCommand`] is released, so it cannot carry this.
-#[derive(Debug)]
-pub struct RoomsQuery {
-    pub connection: ConnectionId,
-    /// Dropped if the connection has closed.
-    pub response: oneshot::Sender<Vec<RoomId>>,
-}
-
-/// A connection of level 5 that has sent `subscribe`. The released request types cannot carry its level and user to the actors.
-#[derive(Clone, Copy, Debug)]
-pub struct SnapshotViewer {
-    pub connection: ConnectionId,
-    /// `None` on an anonymous connection.
-    pub user: Option<UserId>,
 }
 
 #[derive(Default)]
@@ -319,8 +304,6 @@ impl WorkerQueue {
             queue: Mutex::default(),
             bytes_max,
             delay_ms: AtomicU32::new(0),
-            snapshot_viewers: Mutex::default(),
-            rooms_queries: Mutex::default(),
         };
         Self { worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
     }
@@ -370,35 +353,11 @@ impl WorkerQueue {
         (std::mem::take(&mut queue.overflowed), queue.since.take())
     }
 
-    /// The connection's rooms once the commands queued so far have run. `None` if it has closed. A worker that answers no inquiries
-    /// counts as having none, because a repeated `Join` is harmless.
+    /// The connection's rooms once the commands queued so far have run. `None` if it has closed.
     pub async fn subscriptions(&self, connection: ConnectionId) -> Option<Vec<RoomId>> {
-        let (response, rooms) = oneshot::channel();
-        let is_first = match &mut *self.inbox.rooms_queries.lock() {
-            Some(queries) => {
-                queries.push(RoomsQuery { connection, response });
-                queries.len() == 1
-            }
-            None => return Some(Vec::new()),
-        };
-        if is_first {
-            (self.wake)();
-        }
-        rooms.await.ok()
-    }
-
-    /// The worker must call this before it takes the commands, and answer after it has run them.
-    pub fn take_rooms_queries(&self) -> Vec<RoomsQuery> {
-        self.inbox.rooms_queries.lock().replace(Vec::new()).unwrap_or_default()
-    }
-
-    /// The worker must call this before it passes on the connection's `subscribe`.
-    pub fn add_snapshot_viewer(&self, viewer: SnapshotViewer) {
-        self.inbox.snapshot_viewers.lock().insert(viewer.connection.index, viewer);
-    }
-
-    pub fn snapshot_viewer(&self, connection: ConnectionId) -> Option<SnapshotViewer> {
-        self.inbox.snapshot_viewers.lock().get(&connection.index).copied().filter(|viewer| viewer.connection == connection)
+        let (response, mut rooms) = mpsc::channel(1);
+        self.push(WorkerCommand::ListRooms { connection, response });
+        rooms.recv().await
     }
 
     pub fn is_empty(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use actors::ViewerRequest;
-use actors::worker_queue::{SnapshotViewer, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::access::{RoomAccess, ViewerSettings};
 use schema::client::{Messages, RoomCommand};
 use schema::content::Custom;
@@ -32,8 +32,7 @@ fn like(target: u64, on: bool) -> RoomCommand {
 }
 
 async fn snapshot(node: &TestNode, request: ViewerRequest) -> ViewerSnapshot {
-    node.worker_queue().add_snapshot_viewer(SnapshotViewer { connection: request.connection, user: request.user });
-    node.node.subscribe_viewer(request).await.unwrap();
+    node.node.subscribe_viewer(ViewerRequest { wants_snapshot: true, ..request }).await.unwrap();
     node.node.add_viewers(request.room, 1);
     let frame = node.wait_for(|command| match command {
         WorkerCommand::Viewer(ViewerCommand::Start { connection, subscribed, .. }) if *connection == request.connection => {

@@ -45,13 +45,16 @@ impl FakeWorker {
         // Locked first, so that concurrent wake-ups record their batches in order.
         let (mut batches, mut batch) = (self.batches.lock(), Vec::new());
         let queue = self.queue.get().expect("the queue is set before the first command");
-        let queries = queue.take_rooms_queries();
         queue.take(&mut batch);
         let mut subscriptions = self.subscriptions.lock();
         for command in &batch {
             match command {
                 WorkerCommand::Join { connection, user, room } => _ = subscriptions.insert((connection.index, *room), *user),
                 WorkerCommand::Leave { connection, room } => _ = subscriptions.remove(&(connection.index, *room)),
+                WorkerCommand::ListRooms { connection, response } => {
+                    let range = (connection.index, RoomId::default())..(connection.index + 1, RoomId::default());
+                    let _ = response.try_send(subscriptions.range(range).map(|((_, room), _)| *room).collect());
+                }
                 WorkerCommand::Batch { room, removed: Some(removed), .. } if !self.ignores_removals.load(Ordering::Relaxed) => {
                     subscriptions.retain(|(_, other), user| (other, user as &UserId) != (room, removed))
                 }
@@ -63,11 +66,7 @@ impl FakeWorker {
                 event.mark_ignored();
             }
         }
-        for query in queries {
-            let index = query.connection.index;
-            let rooms = subscriptions.range((index, RoomId::default())..(index + 1, RoomId::default())).map(|((_, room), _)| *room);
-            drop(query.response.send(rooms.collect()));
-        }
+        batch.retain(|command| !matches!(command, WorkerCommand::ListRooms { .. }));
         batches.push_back(batch);
         self.arrived.notify_waiters();
     }
@@ -97,7 +96,7 @@ impl TestNode {
         let worker = Arc::new(FakeWorker::default());
         let woken = worker.clone();
         let queue = WorkerQueue::new(0, 64 << 20, move || woken.drain());
-        worker.queue.get_or_init(|| queue.clone()).take_rooms_queries();
+        worker.queue.get_or_init(|| queue.clone());
         for n in 0..=u8::MAX {
             let name = n.to_string();
             let account = User { id: user(n), display: name.clone(), name, admin: false, created_at: 0, last_seen: None };

@@ -12,7 +12,7 @@ use super::{TestNode, connection_id, header};
 pub const ANYONE: RoomAccess = RoomAccess { viewers: ViewerPolicy::Anyone, post: false, react: false };
 
 pub fn anonymous(room: RoomId, connection: u32) -> ViewerRequest {
-    ViewerRequest { connection: connection_id(connection), id: 1, room, user: None, lease: None, after: None }
+    ViewerRequest { connection: connection_id(connection), id: 1, room, user: None, lease: None, after: None, wants_snapshot: false }
 }
 
 impl TestNode {

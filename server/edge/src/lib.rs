@@ -88,13 +88,13 @@ pub enum WorkerEvent {
     Viewer(ViewerEvent),
 }
 
-/// An event about the viewers of open rooms.
+/// An event about the viewers of open rooms. `level` is the connection's protocol level.
 #[derive(Debug)]
 pub enum ViewerEvent {
     /// `user` is `None` on an anonymous connection. If this is its first message, a refusal must be followed by `WorkerCommand::Close`.
-    Subscribe { connection: ConnectionId, user: Option<UserId>, is_first: bool, request: Subscribe },
+    Subscribe { connection: ConnectionId, user: Option<UserId>, level: u16, is_first: bool, request: Subscribe },
     /// A `history` or `messages` request for a room that the connection views, which authorises it.
-    Read { connection: ConnectionId, format: Format, event: ClientEvent },
+    Read { connection: ConnectionId, user: Option<UserId>, level: u16, format: Format, event: ClientEvent },
     /// The number of the room's viewers on the worker has changed.
     Count { room: RoomId, worker: u16, change: i32 },
 }

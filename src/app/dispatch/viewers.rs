@@ -5,6 +5,7 @@ use std::sync::Arc;
 use actors::ViewerRequest;
 use actors::worker_queue::{Lease, WorkerCommand};
 use features::viewers::Viewer;
+use schema::frames::SNAPSHOT_LEVEL;
 use schema::client::{Messages, Subscribe};
 use schema::server::Refusal;
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
@@ -15,10 +16,10 @@ use crate::edge::ViewerEvent;
 impl Dispatcher {
     pub(super) fn dispatch_viewer_event(self: &Arc<Self>, event: ViewerEvent) {
         match event {
-            ViewerEvent::Subscribe { connection, user, is_first, request } => {
+            ViewerEvent::Subscribe { connection, user, level, is_first, request } => {
                 let this = self.clone();
                 self.spawn_for(connection, async move {
-                    match this.subscribe(connection, user, request).await {
+                    match this.subscribe(connection, user, level, request).await {
                         Ok(()) => {}
                         Err(refusal) if is_first => this.reject_hello(connection, refusal),
                         Err(refusal) => this.send(connection, ServerEvent::Error(refusal)),
@@ -26,21 +27,23 @@ impl Dispatcher {
                 });
             }
             // The subscription authorises these reads, so they run as the system user.
-            ViewerEvent::Read { connection, format, event } => match event {
+            ViewerEvent::Read { connection, user, level, format, event } => match event {
                 ClientEvent::History(request) => self.handle_history(connection, UserId::SYSTEM, format, request),
-                ClientEvent::Messages(request) => self.handle_viewer_messages(connection, request),
+                ClientEvent::Messages(request) if level >= SNAPSHOT_LEVEL => self.handle_viewer_messages(connection, user, request),
+                ClientEvent::Messages(request) => self.handle_messages(connection, UserId::SYSTEM, request),
                 _ => unreachable!("an I/O worker sends only page requests as viewers' reads"),
             },
             ViewerEvent::Count { room, change, .. } => self.node.add_viewers(room, change),
         }
     }
 
-    async fn subscribe(&self, connection: ConnectionId, user: Option<UserId>, request: Subscribe) -> Result<(), Refusal> {
+    async fn subscribe(&self, connection: ConnectionId, user: Option<UserId>, level: u16, request: Subscribe) -> Result<(), Refusal> {
         let (room, lease) = self.requested_room(user, &request).await?;
         let viewer = Viewer { user, has_token: lease.is_some() };
         self.viewers.refusals.wait(viewer, room).await;
         let Subscribe { id, after, .. } = request;
-        let started = self.start_viewing(ViewerRequest { connection, id, room, user, lease, after }).await;
+        let wants_snapshot = level >= SNAPSHOT_LEVEL;
+        let started = self.start_viewing(ViewerRequest { connection, id, room, user, lease, after, wants_snapshot }).await;
         if started.as_ref().is_err_and(|refusal| refusal.code == ErrorCode::NotFound) {
             self.viewers.refusals.record(viewer, room);
         }
@@ -88,14 +91,11 @@ impl Dispatcher {
         self.node.subscribe_viewer(request).await
     }
 
-    fn handle_viewer_messages(self: &Arc<Self>, connection: ConnectionId, request: Messages) {
-        let Some(viewer) = self.queue_for(connection).snapshot_viewer(connection) else {
-            return self.handle_messages(connection, UserId::SYSTEM, request);
-        };
+    fn handle_viewer_messages(self: &Arc<Self>, connection: ConnectionId, user: Option<UserId>, request: Messages) {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let id = request.id;
-            match this.limited_read(viewer.user.unwrap_or(UserId::SYSTEM), request.room, this.node.viewer_page(viewer.user, request)).await
+            match this.limited_read(user.unwrap_or(UserId::SYSTEM), request.room, this.node.viewer_page(user, request)).await
             {
                 Ok(event) => this.queue_for(connection).push(WorkerCommand::Send { connection, event }),
                 Err(error) => this.respond(connection, id, Err(error)),

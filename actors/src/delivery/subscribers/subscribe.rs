@@ -35,6 +35,8 @@ pub struct ViewerRequest {
     /// Set if the request carried a valid viewer token for the room.
     pub lease: Option<Lease>,
     pub after: Option<u64>,
+    /// Whether the connection's protocol level starts a subscription with a snapshot.
+    pub wants_snapshot: bool,
 }
 
 enum Step {
@@ -85,9 +87,9 @@ impl PendingJoin<'_> {
     }
 
     fn try_start(&self, request: ViewerRequest, checked_bans: Option<u64>, arrived: Instant, node: NodeInfo) -> Step {
-        let ViewerRequest { connection, id, room, user, lease, after } = request;
+        let ViewerRequest { connection, id, room, user, lease, after, wants_snapshot } = request;
         let queue = self.subscribers.worker_queue(connection);
-        let first_frame = if queue.snapshot_viewer(connection).is_some() { Audience::snapshot } else { Audience::subscribed };
+        let first_frame = if wants_snapshot { Audience::snapshot } else { Audience::subscribed };
         self.with(|entry| {
             let audience = entry.audience.as_deref_mut().expect("a pending join keeps the audience");
             let is_admitted = audience.access.1.viewers >= ViewerPolicy::required(lease.is_some(), user.is_some());

@@ -154,6 +154,7 @@ impl Edge {
                     socket.deliver(frames.iter().map(EncodedEvent::event))?;
                 }
             }
+            WorkerCommand::ListRooms { .. } => unreachable!("the test node answers it"),
             // These clients never send `subscribe`, and have no tokens.
             WorkerCommand::Viewer(_) | WorkerCommand::Lease { .. } | WorkerCommand::RevokeKey(_) => {}
             WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::CloseSlowest { .. } | WorkerCommand::Drain(_) => {}

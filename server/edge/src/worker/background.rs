@@ -111,7 +111,6 @@ impl IoWorker {
             Work::Tick(room) | Work::Trace(room, _) => *room == busy,
             Work::FanOut(fan_out) => fan_out.room == busy,
             Work::Overflowed { .. } | Work::Drain { .. } => true,
-            Work::RoomsQuery(_) => false,
             Work::Command(command) => match command {
                 WorkerCommand::Join { connection, room, .. }
                 | WorkerCommand::Leave { connection, room }
@@ -132,6 +131,7 @@ impl IoWorker {
                 | WorkerCommand::Close { .. }
                 | WorkerCommand::Lease { .. }
                 | WorkerCommand::RevokeKey(_)
+                | WorkerCommand::ListRooms { .. }
                 | WorkerCommand::CloseSlowest { .. }
                 | WorkerCommand::Drain(_) => false,
             },

@@ -1,10 +1,9 @@
 //! Decides whether a connection gets a room's reactions as events, as totals, or as both.
 
-use actors::worker_queue::{EncodedEvent, SnapshotViewer};
+use actors::worker_queue::EncodedEvent;
 use schema::frames::SNAPSHOT_LEVEL;
-use schema::{Event, EventBody, UserId};
+use schema::{Event, EventBody};
 
-use super::IoWorker;
 use crate::rooms::Subscriber;
 
 /// The frames of a room's batches that a connection gets.
@@ -35,16 +34,6 @@ impl Feed {
             // Reactions share a frame only with other reactions.
             Self::Totals => !matches!(frame.events().first(), Some(Event { body: EventBody::React { .. }, .. })),
             Self::Both => true,
-        }
-    }
-}
-
-impl IoWorker {
-    /// Tells the actors if the connection's subscriptions start with a snapshot. `user` is `None` on an anonymous connection.
-    pub(super) fn report_viewer_level(&mut self, index: u32, user: Option<UserId>) {
-        if u16::from(self.slab.at(index).level) >= SNAPSHOT_LEVEL {
-            let connection = self.id(index);
-            self.commands.add_snapshot_viewer(SnapshotViewer { connection, user });
         }
     }
 }

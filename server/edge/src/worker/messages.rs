@@ -99,10 +99,10 @@ impl IoWorker {
             self.slab.at(index).in_flight += 1;
         }
         let format = self.slab.at(index).format;
+        let level = u16::from(self.slab.at(index).level);
         match (event, user) {
             (ClientEvent::Subscribe(request), _) => {
-                self.report_viewer_level(index, user);
-                self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user, is_first: false, request }));
+                self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user, level, is_first: false, request }));
             }
             // Queued, because a fan-out may be in progress.
             (ClientEvent::Unsubscribe(request), _) => {
@@ -111,7 +111,7 @@ impl IoWorker {
             (ClientEvent::Renew(request), _) => self.emit(WorkerEvent::Renew { connection, user, request }),
             (ClientEvent::Show(show), _) => self.show(index, show.rooms),
             (event, _) if self.views_room_of(index, &event) => {
-                self.emit(WorkerEvent::Viewer(ViewerEvent::Read { connection, format, event }));
+                self.emit(WorkerEvent::Viewer(ViewerEvent::Read { connection, user, level, format, event }));
             }
             (event, Some(user)) => self.emit(WorkerEvent::Event { connection, user, format, event }),
             (_, None) => {}

@@ -1,6 +1,5 @@
 //! Starts and ends a connection's subscriptions. A connection is in a room's list once, as a member, a viewer or both.
 
-use actors::worker_queue::RoomsQuery;
 use schema::{ConnectionId, RoomId, UserId};
 
 use super::IoWorker;
@@ -55,16 +54,16 @@ impl IoWorker {
         Some((number, *self.rooms.find(&mut self.slab, index, number)?))
     }
 
-    pub(super) fn answer_rooms_query(&mut self, RoomsQuery { connection, response }: RoomsQuery) {
-        let Some(index) = self.slab.find(connection).filter(|index| self.slab.at(*index).accepts_events()) else { return };
+    /// The rooms to which the connection is subscribed as a member. `None` if it has closed.
+    pub(super) fn member_rooms(&mut self, connection: ConnectionId) -> Option<Vec<RoomId>> {
+        let index = self.slab.find(connection).filter(|index| self.slab.at(*index).accepts_events())?;
         let mut rooms = Vec::new();
         for subscription in self.slab.at(index).subscriptions.as_slice() {
             if self.rooms.subscriber(*subscription).has(Subscriber::MEMBER) {
                 rooms.push(self.rooms.id(subscription.room));
             }
         }
-        // The caller may have given up.
-        let _ = response.send(rooms);
+        Some(rooms)
     }
 
     pub(super) fn remove_member(&mut self, room: RoomId, user: UserId) {

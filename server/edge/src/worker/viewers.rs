@@ -47,8 +47,8 @@ impl IoWorker {
         let entry = self.slab.at(index);
         (entry.phase, entry.outbox) = (Phase::Syncing, Some(Box::new(Outbox::new(self.now, true))));
         let connection = self.id(index);
-        self.report_viewer_level(index, None);
-        self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user: None, is_first: true, request }));
+        let level = u16::from(self.slab.at(index).level);
+        self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user: None, level, is_first: true, request }));
     }
 
     /// Applies the limits of anonymous connections to a request.

@@ -3,7 +3,7 @@
 //! A room's batches are merged as long as no subscription changes between them.
 
 use actors::trace::WriteTrace;
-use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, RoomsQuery, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
 use schema::hash::FastMap;
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
@@ -23,7 +23,6 @@ const WORK_PER_MESSAGE: usize = 4;
 
 pub(super) enum Work {
     Command(WorkerCommand),
-    RoomsQuery(RoomsQuery),
     /// The room's tick has ended.
     Tick(RoomId),
     /// A traced event's output precedes this, so the trace waits for no tick.
@@ -52,7 +51,6 @@ impl IoWorker {
     pub(super) fn take_inbox(&mut self) {
         self.work_queue.shrink_to(RETAINED_CAPACITY);
         let mut inbox = std::mem::take(&mut self.inbox);
-        let queries = self.commands.take_rooms_queries();
         let (overflowed, since) = self.commands.take_with_time(&mut inbox);
         self.backlog.since = since;
         let mut open: FastMap<RoomId, usize> = FastMap::default();
@@ -79,6 +77,7 @@ impl IoWorker {
                 | WorkerCommand::Close { .. }
                 | WorkerCommand::Lease { .. }
                 | WorkerCommand::RevokeKey(_)
+                | WorkerCommand::ListRooms { .. }
                 | WorkerCommand::CloseSlowest { .. }
                 | WorkerCommand::Traced { .. } => {
                     self.work_queue.push_back(Work::Command(command));
@@ -93,7 +92,6 @@ impl IoWorker {
                 }
             }
         }
-        self.work_queue.extend(queries.into_iter().map(Work::RoomsQuery));
         // Neither buffer keeps its capacity after a spike.
         inbox.shrink_to(RETAINED_CAPACITY);
         self.inbox = inbox;
@@ -133,11 +131,6 @@ impl IoWorker {
                 Work::Command(command) => {
                     budget -= 1;
                     self.handle_command(command);
-                    None
-                }
-                Work::RoomsQuery(query) => {
-                    budget -= 1;
-                    self.answer_rooms_query(query);
                     None
                 }
                 Work::Overflowed { mut next } => {
@@ -185,6 +178,12 @@ impl IoWorker {
             WorkerCommand::Leave { connection, room } => {
                 if let Some(index) = self.slab.find(connection) {
                     self.end_role(index, room, Subscriber::MEMBER);
+                }
+            }
+            WorkerCommand::ListRooms { connection, response } => {
+                if let Some(rooms) = self.member_rooms(connection) {
+                    // The caller may have given up.
+                    let _ = response.try_send(rooms);
                 }
             }
             WorkerCommand::InitialSync { connection, user, events } => self.complete_initial_sync(connection, user, events),
