@@ -223,7 +223,9 @@ fn subscribe_reports_the_connections_user_and_level() {
     for expected_level in [4, 5] {
         let (mut client, _) = edge.member_at(&format!("/v1/ws?level={expected_level}"), Format::Json, user(1), &[]);
         client.send_text(&json!({ "subscribe": { "id": 7, "room": room(1) } }).to_string());
-        let WorkerEvent::Viewer(ViewerEvent::Subscribe { user: viewer, level, .. }) = edge.next_worker_event() else { panic!("no request") };
+        let WorkerEvent::Viewer(ViewerEvent::Subscribe { user: viewer, level, .. }) = edge.next_worker_event() else {
+            panic!("no request")
+        };
         assert_eq!((viewer, level), (Some(user(1)), expected_level));
     }
 }

@@ -300,11 +300,7 @@ struct Queue {
 impl WorkerQueue {
     /// `wake` is called when the queue becomes non-empty, so at most once per iteration of the worker's event loop.
     pub fn new(worker: u16, bytes_max: usize, wake: impl Fn() + Send + Sync + 'static) -> Self {
-        let inbox = Inbox {
-            queue: Mutex::default(),
-            bytes_max,
-            delay_ms: AtomicU32::new(0),
-        };
+        let inbox = Inbox { queue: Mutex::default(), bytes_max, delay_ms: AtomicU32::new(0) };
         Self { worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
     }
 

@@ -1,4 +1,4 @@
-//! Rereads the rows of users whose local sessions may have missed a change. `history/confirm.rs` finds those users.
+//! Rereads the rows of users whose local sessions may have missed a change. `confirmations.rs` finds those users.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Pure. Both ends' records of the changes that a session owner has yet to confirm. `history/confirm.rs` has the protocol.
+//! Pure. Both ends' records of the changes that a session owner has yet to confirm. `confirmations.rs` has the protocol.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};

@@ -357,7 +357,15 @@ impl Core {
         self.broadcast_marker(None, room, effects);
     }
 
-    fn handle_draft(&mut self, connection: ConnectionId, id: u32, room: RoomId, text: String, precondition: Option<Precondition>, effects: &mut Vec<Effect>) {
+    fn handle_draft(
+        &mut self,
+        connection: ConnectionId,
+        id: u32,
+        room: RoomId,
+        text: String,
+        precondition: Option<Precondition>,
+        effects: &mut Vec<Effect>,
+    ) {
         if !self.rooms.has(room) {
             return refuse(connection, id, ErrorCode::NotFound, effects);
         }

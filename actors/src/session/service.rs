@@ -106,8 +106,8 @@ impl Sessions {
             Some(input) => {
                 let pending_response =
                     input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
-                let pending_response = pending_response
-                    .map(|pending_response| pending_response.listed(&self.env.peers, self.env.ring.node()));
+                let pending_response =
+                    pending_response.map(|pending_response| pending_response.listed(&self.env.peers, self.env.ring.node()));
                 self.send_to_session(user, SessionMessage::ClientInput { input, pending_response });
             }
             None => metrics().unknown_peer_messages.increment(1),

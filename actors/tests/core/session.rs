@@ -35,7 +35,13 @@ fn input(line: &str) -> Input {
             Input::ResentMarker { room: room_at(1), marker: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
         }
         "unread" => Input::Unread { connection: connection_at(1), id: 1, room: room_at(2), from: words.get(3).map(|_| number(3)) },
-        "draft" => Input::Draft { connection: connection_at(1), id: 1, room: room_at(2), text: words.get(3).copied().unwrap_or("").into(), precondition: None },
+        "draft" => Input::Draft {
+            connection: connection_at(1),
+            id: 1,
+            room: room_at(2),
+            text: words.get(3).copied().unwrap_or("").into(),
+            precondition: None,
+        },
         "status" => {
             let names =
                 [("online", Status::Online), ("away", Status::Away), ("invisible", Status::Invisible), ("offline", Status::Offline)];

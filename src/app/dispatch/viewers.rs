@@ -5,8 +5,8 @@ use std::sync::Arc;
 use actors::ViewerRequest;
 use actors::worker_queue::{Lease, WorkerCommand};
 use features::viewers::Viewer;
-use schema::frames::SNAPSHOT_LEVEL;
 use schema::client::{Messages, Subscribe};
+use schema::frames::SNAPSHOT_LEVEL;
 use schema::server::Refusal;
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
@@ -95,8 +95,7 @@ impl Dispatcher {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let id = request.id;
-            match this.limited_read(user.unwrap_or(UserId::SYSTEM), request.room, this.node.viewer_page(user, request)).await
-            {
+            match this.limited_read(user.unwrap_or(UserId::SYSTEM), request.room, this.node.viewer_page(user, request)).await {
                 Ok(event) => this.queue_for(connection).push(WorkerCommand::Send { connection, event }),
                 Err(error) => this.respond(connection, id, Err(error)),
             }

@@ -10,9 +10,9 @@ use schema::{Event, EventBody};
 use store::{Error, Journal};
 
 use super::{Repair, Scan};
-use crate::history::erased;
-use crate::recovery::{journal_events};
-use crate::projector::{erasure};
+use crate::history::{erased, removes_text};
+use crate::projector::erasure;
+use crate::recovery::journal_events;
 
 /// With more, the repair fails until the journal is trimmed.
 const UNREADABLE_BLOCKS_MAX: u32 = 64;
@@ -83,7 +83,7 @@ impl Copies {
     }
 
     fn add(&mut self, repair: Repair<'_>, scan: &Scan, event: Event) {
-        if erasure::removes_text(&event, repair.keeps_edit_history)
+        if removes_text(&event, repair.keeps_edit_history)
             && let Some(target) = event.body.target()
             && self.removals.get(&target).is_none_or(|known| known.seq < event.seq)
         {

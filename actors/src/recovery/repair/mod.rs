@@ -22,12 +22,13 @@ use store::recovery::{LostEvents, Position};
 use store::{Error, Journal, Write};
 use uuid::{Builder, Uuid, Version};
 
+use crate::projector::write_all;
 use copies::Copies;
 use effects::Effects;
 use scan::{Gap, Scan};
 pub(super) use state::State;
-pub(super) use stored::{PAGE_ROWS, next_page, read_each};
 pub(crate) use stored::StoredRoom;
+pub(super) use stored::{PAGE_ROWS, next_page, read_each};
 
 /// What a repair did, or would do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
