@@ -71,7 +71,7 @@ test("an export has the user's data, also from a room they left, and nobody else
   expect((await fetch(second)).status).toBe(404);
 });
 
-test('an exported profile picture has a file extension', async () => {
+test('an exported profile picture has a file extension', { tags: 'extended' }, async () => {
   const cat = await api.person('Cat');
   const body = new Uint8Array(png(64, 64));
   await fetch(`${node.url}/v1/me/picture`, { method: 'PUT', headers: { authorization: `Bearer ${cat.access}` }, body });

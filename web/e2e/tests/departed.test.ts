@@ -40,7 +40,7 @@ test('a disabled colleague is marked, is not suggested and cannot be written to,
   await tab.composer.pressSequentially('@ca');
   await eventually(() => tab.page.getByRole('option').allInnerTexts()).toEqual([expect.stringContaining('Cathy')]);
   await tab.composer.fill('');
-  await header().getByRole('button', { name: 'Members' }).click();
+  await header().getByRole('button', { name: 'Members,' }).click();
   await tab.page.getByRole('listitem').filter({ hasText: 'Deactivated' }).getByText('Cat', { exact: true }).waitFor();
   await picture(tab, 'departed-members');
   await setDisabled(false);
