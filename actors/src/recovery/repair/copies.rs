@@ -11,7 +11,6 @@ use store::{Error, Journal};
 
 use super::{Repair, Scan};
 use crate::history::{erased, removes_text};
-use crate::projector::erasure;
 use crate::recovery::journal_events;
 
 /// With more, the repair fails until the journal is trimmed.
