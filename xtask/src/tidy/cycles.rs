@@ -1,6 +1,8 @@
 //! Refuses import cycles between the top-level modules of the server, `actors` and `features`. Tests may
 //! import anything.
 //!
+//! Where a crate's root lists its layers, every import must also point down that list.
+//!
 //! Every feature imports `platform`, so this also keeps `platform` from importing a feature.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -9,6 +11,8 @@ use super::{Finding, code_lines};
 use crate::repo::Source;
 
 const ROOTS: &[&str] = &["actors/src/", "features/src/", "src/"];
+/// In the documentation of `lib.rs`, this starts a sentence that names all modules in backticks, highest first.
+const LAYER_LIST: &str = "Imports point down this list:";
 
 /// For each module, the modules it imports, with the first place where it does.
 type Graph<'a> = BTreeMap<String, BTreeMap<String, (&'a Source, usize)>>;
@@ -16,7 +20,9 @@ type Graph<'a> = BTreeMap<String, BTreeMap<String, (&'a Source, usize)>>;
 pub fn check(sources: &[Source]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for root in ROOTS {
-        let graph = graph(root, sources);
+        let lib = sources.iter().find(|source| source.path == format!("{root}lib.rs"));
+        let graph = graph(root, lib, sources);
+        findings.extend(lib.map(|lib| upward_imports(lib, &graph)).unwrap_or_default());
         for (module, imports) in &graph {
             for (imported, (source, line)) in imports {
                 if let Some(path) = shortest_path(&graph, imported, module) {
@@ -28,8 +34,30 @@ pub fn check(sources: &[Source]) -> Vec<Finding> {
     findings
 }
 
-fn graph<'a>(root: &str, sources: &'a [Source]) -> Graph<'a> {
-    let aliases = sources.iter().find(|source| source.path == format!("{root}lib.rs")).map(reexports).unwrap_or_default();
+fn upward_imports(lib: &Source, graph: &Graph<'_>) -> Vec<Finding> {
+    let Some((_, rest)) = lib.text.split_once(LAYER_LIST) else { return Vec::new() };
+    let sentence = rest.split('.').next().unwrap_or_default();
+    let layers: Vec<&str> = sentence.split('`').skip(1).step_by(2).collect();
+    let position = |module: &str| layers.iter().position(|layer| *layer == module);
+    let mut findings = Vec::new();
+    for (module, imports) in graph {
+        for (imported, (source, line)) in imports {
+            let message = match (position(module), position(imported)) {
+                (Some(from), Some(to)) if from < to => continue,
+                (Some(_), Some(_)) => {
+                    format!("`{module}` imports `{imported}`, which is above it in {}; move the shared item down", lib.path)
+                }
+                (None, _) => format!("add `{module}` to the list of layers in {}", lib.path),
+                (_, None) => format!("add `{imported}` to the list of layers in {}", lib.path),
+            };
+            findings.push(Finding::new(source, *line, message));
+        }
+    }
+    findings
+}
+
+fn graph<'a>(root: &str, lib: Option<&Source>, sources: &'a [Source]) -> Graph<'a> {
+    let aliases = lib.map(reexports).unwrap_or_default();
     let mut graph = Graph::new();
     for source in sources {
         let Some(path) = source.path.strip_prefix(root).and_then(|path| path.strip_suffix(".rs")) else { continue };
@@ -140,6 +168,18 @@ mod tests {
                 assert!(findings.iter().any(|finding| finding.message.contains("low -> high -> middle -> low")), "{import}");
             }
         }
+    }
+
+    #[test]
+    fn imports_must_point_down_the_list_of_layers() {
+        let messages = |module: &str, text: &str| -> Vec<String> {
+            let lib = source_file("actors/src/lib.rs", "//! Imports point down this list: `high`,\n//! `low`. See `other`.");
+            check(&[lib, source_file(&format!("actors/src/{module}.rs"), text)]).into_iter().map(|finding| finding.message).collect()
+        };
+        assert!(messages("high", "use crate::low;").is_empty());
+        assert!(messages("low", "use crate::high;")[0].starts_with("`low` imports `high`"));
+        assert!(messages("other", "use crate::low;")[0].starts_with("add `other`"));
+        assert!(messages("high", "use crate::other;")[0].starts_with("add `other`"));
     }
 
     #[test]
