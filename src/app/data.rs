@@ -23,7 +23,7 @@ use crate::admin::AdminHandler;
 use crate::admin::maintenance::{FileCheck, Maintenance};
 use crate::app::{binding, cluster, memory};
 use crate::backup::{Backup, Backups};
-use crate::config::{self, Additions, Backend, Config};
+use crate::config::{self, Backend, Config};
 use crate::telemetry::health::{Check, Health};
 
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -84,12 +84,13 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
 
 /// Opens the store. Recovery after a crash may be slow, so it runs off the async worker threads.
 pub async fn open(config: &Config) -> anyhow::Result<Opened> {
-    open_with(config, &Additions::default(), None).await
+    open_backend(config, SLOTS, None).await
 }
 
-async fn open_with(config: &Config, additions: &Additions, health: Option<&Health>) -> anyhow::Result<Opened> {
+/// `cluster_slots` is the slot count of new data for a node with `cluster.listen`.
+async fn open_backend(config: &Config, cluster_slots: u16, health: Option<&Health>) -> anyhow::Result<Opened> {
     // Every slot costs time at start-up, which a single node would pay for nothing.
-    let new_slots = if config.cluster.listen.is_empty() { SLOTS } else { additions.cluster.slots };
+    let new_slots = if config.cluster.listen.is_empty() { SLOTS } else { cluster_slots };
     make_private(&config.node.data_dir)?;
     match config.store.backend {
         Backend::Embedded => embedded(config).await,
@@ -99,9 +100,9 @@ async fn open_with(config: &Config, additions: &Additions, health: Option<&Healt
 }
 
 /// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs, and its disk is watched.
-pub(crate) async fn open_serving(config: &Config, additions: &Additions, health: &Health) -> anyhow::Result<Opened> {
+pub(crate) async fn open_serving(config: &Config, health: &Health) -> anyhow::Result<Opened> {
     if config.store.backend != Backend::Embedded {
-        return open_with(config, additions, Some(health)).await;
+        return open_backend(config, config.cluster.slots, Some(health)).await;
     }
     make_private(&config.node.data_dir)?;
     let store = open_own_embedded(config).await?;

@@ -41,8 +41,8 @@ use crate::telemetry::health::Health;
 
 pub use address::bind;
 pub use configured::check;
-pub(crate) use serve::serve_with;
-pub use start::start_with;
+pub(crate) use serve::serve;
+pub use start::start;
 
 /// A running node's handles and addresses.
 pub struct Running {
@@ -68,20 +68,20 @@ pub struct Running {
 pub(crate) async fn offline_maintenance(config: &Config, has_transfers: bool) -> anyhow::Result<Maintenance<AdminHandler>> {
     let opened = data::open(config).await?;
     let extend = opened.maintenance(config, Health::default());
-    Ok(extend(if has_transfers { transfer_handler_with(config, opened).await? } else { offline_handler_with(config, opened).await? }))
+    Ok(extend(if has_transfers { transfer_handler(config, opened).await? } else { offline_handler(config, opened).await? }))
 }
 
 /// Adds imports and exports.
-pub(crate) async fn transfer_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
+pub(crate) async fn transfer_handler(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let files_key = opened.files_key();
-    let handler = offline_handler_with(config, opened).await?;
+    let handler = offline_handler(config, opened).await?;
     let host = features::Host::new(handler.node.clone()).with_listing(config.listing());
     let transfers = wiring::transfer::offline(config, host, handler.auth.clone(), files_key).await?;
     Ok(AdminHandler { transfers: Some(admin::transfer::Transfers::new(transfers)), ..handler })
 }
 
 /// Opens a handler for admin commands on offline data: a full node without listeners.
-pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
+pub async fn offline_handler(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let node = offline_node(config, &opened).await?;
     let Opened { records, slots, .. } = opened;
     let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;

@@ -8,11 +8,11 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::Running;
 use super::setup_link::local_url;
-use super::start::start_with;
+use super::start::start;
 use crate::app::cluster::placement;
 use crate::app::cluster::scale::StatefulSet;
 use crate::app::systemd;
-use crate::config::{Additions, Config};
+use crate::config::{Config};
 
 /// Extra time after the drain window for requests in flight.
 const DRAIN_GRACE_MS: u64 = 1_000;
@@ -21,7 +21,7 @@ const DRAIN_SPACING_MS: u64 = 5;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a node until SIGTERM or Ctrl-C, then drains it. A second signal ends it immediately.
-pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow::Result<()> {
+pub(crate) async fn serve(config: &Config) -> anyhow::Result<()> {
     actors::tick::align();
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
@@ -29,7 +29,7 @@ pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow
     let _hangup = signal(SignalKind::hangup())?;
     // Start-up may wait indefinitely for the cluster or the store.
     let running = tokio::select! {
-        started = start_with(config, additions) => started?,
+        started = start(config) => started?,
         _ = terminate.recv() => return Ok(()),
         _ = interrupt.recv() => return Ok(()),
     };
@@ -39,7 +39,7 @@ pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow
     print_url(&local_url(config, running.http));
     systemd::notify_ready();
     let member = running.member.clone();
-    let stateful_set = StatefulSet::configured(additions);
+    let stateful_set = StatefulSet::configured(config);
     if let Some(stateful_set) = stateful_set.clone() {
         features::task::spawn(stateful_set.remove_absent_members(member.membership().clone()));
     }

@@ -14,7 +14,7 @@ use super::data;
 use super::wiring::{notify, search};
 use crate::auth::issuer::{JwtIssuers, OidcProviders};
 use crate::backup::{self, Location};
-use crate::config::{self, Additions, Backend, Config};
+use crate::config::{self, Backend, Config};
 use crate::telemetry::logs::probe_dsn;
 
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -28,12 +28,12 @@ pub struct ServiceChecks<'a>(pub Vec<BoxFuture<'a, (String, Outcome)>>);
 
 impl<'a> ServiceChecks<'a> {
     /// Fails if a key file cannot be used.
-    pub fn of(config: &'a Config, additions: &Additions, backups: Option<Location>) -> anyhow::Result<Self> {
+    pub fn of(config: &'a Config, backups: Option<Location>) -> anyhow::Result<Self> {
         let mut checks = Self::default();
         let outbound = config.outbound.client(&[])?;
         checks.add_stores(config, &outbound)?;
         checks.add_buckets(config, backups);
-        checks.add_identity(config, additions, &outbound)?;
+        checks.add_identity(config, &outbound)?;
         checks.add_features(config, &outbound)?;
         if let Some(collector) = config.trace.collector()? {
             checks.add("traces", "trace.otlp and trace.otlp_secret", async move { collector.probe().await });
@@ -115,11 +115,10 @@ impl<'a> ServiceChecks<'a> {
         }
     }
 
-    fn add_identity(&mut self, config: &'a Config, additions: &Additions, outbound: &Outbound) -> anyhow::Result<()> {
+    fn add_identity(&mut self, config: &'a Config, outbound: &Outbound) -> anyhow::Result<()> {
         let base = Some(config.node.public_url.trim_end_matches('/')).filter(|url| !url.is_empty());
         let redirect_uri = base.map_or_else(|| format!("http://{}", config.listen.http), str::to_owned) + "/oidc";
-        let providers = OidcProviders::new(&config.oidc, outbound.trusted(), &[])?;
-        let providers = Arc::new(providers.with_discovery_urls(additions.oidc.discovery_urls(&config.oidc)));
+        let providers = Arc::new(OidcProviders::new(&config.oidc, outbound.trusted(), &[])?);
         for (index, provider) in providers.list().iter().enumerate() {
             let providers = providers.clone();
             let redirect_uri = redirect_uri.clone();

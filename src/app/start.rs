@@ -33,7 +33,7 @@ use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
 use crate::admin::{self, AdminHandler};
 use crate::auth::Auth;
-use crate::config::{Additions, Backend, Config};
+use crate::config::{Backend, Config};
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 use crate::telemetry::logs;
@@ -58,7 +58,7 @@ struct Actors {
 }
 
 /// Starts a node and returns once it is serving.
-pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
+pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let config = &config.effective();
     let health = Health::default();
     let observer = ObserverCell::default();
@@ -67,7 +67,7 @@ pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Resul
         tracing::warn!("{description}");
         health.add_limitation("trial", description);
     }
-    if additions.trace.lock_times {
+    if config.trace.lock_times {
         store::locks::start_timing();
     }
     config.outbound.install_roots()?;
@@ -79,17 +79,17 @@ pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Resul
     let socket = reserve(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
 
-    let (store, records) = open_store(config, additions, &health).await?;
+    let (store, records) = open_store(config, &health).await?;
     let memory = watch_memory(config, &health);
     let peers = Arc::<Peers>::default();
     // Boxed, so that a caller's future stays within the compiler's nesting limit.
     let cluster = Box::pin(join_cluster(config, &health, &store, peers.clone())).await?;
     let ephemeral = data::ephemeral(config, store.installation, &health)?;
     let startup = Startup { config, health, store, records, ephemeral, cluster };
-    let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?.with_signal_rate(additions.limits.user_signals_per_second);
-    let actors = startup.start_actors(peers, prepared.queues(), additions).await?;
+    let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
+    let actors = startup.start_actors(peers, prepared.queues()).await?;
     let host = features::Host::new(actors.node.clone()).with_listing(config.listing());
-    let (mut features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues(), additions).await?;
+    let (mut features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues()).await?;
     let Actors { node, active, engagement, .. } = actors;
 
     let work = hubbub_http::WorkLimits::new(config.limits.user_events_per_minute);
@@ -104,13 +104,13 @@ pub async fn start_with(config: &Config, additions: &Additions) -> anyhow::Resul
     let router = router::router(config, &auth, &node, &active, &workers, services, work).merge(router::probes(&startup.health));
     let listener = Listener::new(workers.clone(), router, origins, router::trusted_proxies(config), certificates);
     listener.set_capacity(budget, move || hellos.is_full());
-    if additions.edge.http_fallback {
+    if config.edge.http_fallback {
         listener.set_fallback(Fallback::for_node(&node, &startup.cluster.member.derive_secret("hubbub http fallback")?, &config.limits));
     }
     usage::sample_usage(memory, node.clone(), &listener, &workers);
     let membership = startup.cluster.member.membership().clone();
     features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));
-    startup.start_balancing(&node, budget, &workers, additions);
+    startup.start_balancing(&node, budget, &workers);
     features.spawn(Box::pin(setup_link::start(auth.clone(), config, http)).await);
     let serving = listener.clone();
     let socket = listen(socket, config.listen.http, "listen.http")?;
@@ -136,8 +136,8 @@ fn connection_budget(config: &Config) -> ConnectionBudget {
 }
 
 /// Also returns the records with the limits on concurrent calls.
-async fn open_store(config: &Config, additions: &Additions, health: &Health) -> anyhow::Result<(Opened, Arc<dyn Records>)> {
-    let mut store = data::until_writable(|| data::open_serving(config, additions, health)).await?;
+async fn open_store(config: &Config, health: &Health) -> anyhow::Result<(Opened, Arc<dyn Records>)> {
+    let mut store = data::until_writable(|| data::open_serving(config, health)).await?;
     let records = limit_calls(config, &mut store);
     health.ready_while("store", std::mem::replace(&mut store.check, Box::new(|| Ok(()))));
     Ok((store, records))
@@ -176,7 +176,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
 
 impl Startup<'_> {
     /// Returns once this node serves its slots.
-    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>, additions: &Additions) -> anyhow::Result<Actors> {
+    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>) -> anyhow::Result<Actors> {
         let Self { config, store, cluster: ClusterHandle { member, standalone_reason, .. }, .. } = self;
         let cache_secret = config.redis.settings(store.installation).map(|_| member.derive_secret("hubbub shared pages")).transpose()?;
         let cache = cache_secret.map(|secret| Arc::new(Cache::new(self.ephemeral.clone(), &secret)));
@@ -189,16 +189,16 @@ impl Startup<'_> {
         let initial_table = member.ring().table();
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
         node.set_rpc_handlers_pending(true);
-        node.reader().set_edit_history(additions.privacy.edit_history);
+        node.reader().set_edit_history(config.privacy.edit_history);
         if config.store.backend == Backend::Cql {
-            node.set_append_gap_ms(additions.cql.append_gap_ms);
+            node.set_append_gap_ms(config.cql.append_gap_ms);
         }
         clock::compare_with_cluster(member.membership().clone(), node.clone());
         let host = features::Host::new(node.clone()).with_listing(config.listing());
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
         // Other nodes forward posts as soon as the first slot is served.
         let tenants = features::tenants::Tenants::with_policy(host.clone(), config.user_policy());
-        let moderation = Moderation::start_with(&host, tenants.with_open_presence(additions.privacy.open_presence));
+        let moderation = Moderation::start_with(&host, tenants.with_open_presence(config.privacy.open_presence));
         let engagement = Engagement::new(host, active.clone());
         placement::watch_tables(member.clone(), node.clone(), initial_table);
         node.wait_until_serving().await?;
@@ -222,12 +222,10 @@ impl Startup<'_> {
         actors: &Actors,
         host: features::Host,
         queues: Vec<WorkerQueue>,
-        additions: &Additions,
     ) -> anyhow::Result<(JoinSet<()>, Services, Auth)> {
         let config = self.config;
         let mut cx = Wiring {
             config,
-            additions,
             tasks: features::start(&host),
             host,
             health: self.health.clone(),
@@ -275,12 +273,12 @@ impl Startup<'_> {
         operators::serve_commands(config, self.store.maintenance(config, self.health.clone())(handler))
     }
 
-    fn start_balancing(&self, node: &Node, budget: ConnectionBudget, workers: &Arc<IoWorkers>, additions: &Additions) {
+    fn start_balancing(&self, node: &Node, budget: ConnectionBudget, workers: &Arc<IoWorkers>) {
         let membership = self.cluster.member.membership().clone();
-        let origin = Some(additions.cluster.client_origin.clone()).filter(|origin| !origin.is_empty());
+        let origin = Some(self.config.cluster.client_origin.clone()).filter(|origin| !origin.is_empty());
         let workers = Arc::downgrade(workers);
         let balancing = Balancing { node: node.clone(), membership, health: self.health.clone(), budget, workers, origin };
-        balancing.start(additions.cluster.balance_connections);
+        balancing.start(self.config.cluster.balance_connections);
     }
 
     fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>, host: &features::Host) {

@@ -8,14 +8,14 @@ use super::args::ConfigCommand;
 use super::output;
 use crate::app::service_checks::ServiceChecks;
 use crate::backup::Location;
-use crate::config::{Additions, Config, Loaded};
+use crate::config::{Config, Loaded};
 
-pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions, json: bool) -> anyhow::Result<()> {
+pub async fn run(command: &ConfigCommand, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
     for warning in &loaded.warnings {
         eprintln!("hubbub: {warning}");
     }
     let ConfigCommand::Check { connect, backup } = command else {
-        output::print(&if json { format!("{}\n", loaded.to_json_with(additions)) } else { loaded.print_with(additions) });
+        output::print(&if json { format!("{}\n", loaded.to_json()) } else { loaded.to_toml() });
         return Ok(());
     };
     crate::app::check(&loaded.config)?;
@@ -23,7 +23,7 @@ pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions
         output::print(&format!("the configuration is valid; keys set: {}\n", loaded.sources.len()));
     }
     let backup = backup.as_deref().map(Location::parse).transpose()?;
-    let services = if *connect { check_services(&loaded.config, additions, backup, json).await? } else { Vec::new() };
+    let services = if *connect { check_services(&loaded.config, backup, json).await? } else { Vec::new() };
     let failed = services.iter().filter(|service| service["ok"] == false).count();
     if json {
         let mut report = json!({ "ok": failed == 0, "set": loaded.sources });
@@ -37,8 +37,8 @@ pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions
 }
 
 /// Prints each result as it arrives, unless the output is JSON.
-async fn check_services(config: &Config, additions: &Additions, backup: Option<Location>, json: bool) -> anyhow::Result<Vec<Value>> {
-    let mut checks = FuturesUnordered::from_iter(ServiceChecks::of(config, additions, backup)?.0);
+async fn check_services(config: &Config, backup: Option<Location>, json: bool) -> anyhow::Result<Vec<Value>> {
+    let mut checks = FuturesUnordered::from_iter(ServiceChecks::of(config, backup)?.0);
     let mut services = Vec::new();
     if !json {
         features::outbound::describe_proxies().iter().for_each(|line| output::print(&format!("{line}\n")));

@@ -93,7 +93,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
     }
     // Many commands open a store, which can need more files than a shell allows by default.
     rlimit::increase_nofile_limit(u64::MAX).ok();
-    let (mut loaded, additions) = config::load_with_additions(cli.config.as_deref(), std::env::vars())?;
+    let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
     // A restore decides for itself, and reads the live erasure ledger also when it repeats a trial.
     if !matches!(cli.command, Command::Restore(_)) {
         loaded.config = loaded.config.effective();
@@ -117,7 +117,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
             args::apply_join_args(&mut loaded.config.cluster, join, token_file)?;
             logs::start_queued(&loaded.config.log)?;
             loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            return Box::pin(crate::app::serve_with(&loaded.config, &additions)).await;
+            return Box::pin(crate::app::serve(&loaded.config)).await;
         }
         Command::Store { command: StoreCommand::Serve { data, listen, admin, secret_file, tls_cert, tls_key } } => {
             logs::start_queued(&loaded.config.log)?;
@@ -186,17 +186,17 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         }
         Command::Store { command: StoreCommand::Resume { full } } => {
             logs::start(&loaded.config.log.quiet())?;
-            return Box::pin(repair::resume(&loaded.config, additions.privacy.edit_history, full, cli.json)).await;
+            return Box::pin(repair::resume(&loaded.config, full, cli.json)).await;
         }
         Command::Apikey { command } => return api_keys::run(command, &loaded.config, cli.json).await,
         Command::Files { command } => return Box::pin(sync::run(command, cli.json)).await,
         Command::Health => return health::run(loaded.config.listen.admin, cli.json).await,
         Command::Top { once } => return top::run(&loaded.config, once, cli.json).await,
         Command::Trace(command) => return trace::run(command, &loaded.config, cli.json).await,
-        Command::Plan(plan_args) => return plan::run(plan_args, &loaded.config, &additions, cli.json).await,
+        Command::Plan(plan_args) => return plan::run(plan_args, &loaded.config, cli.json).await,
         Command::Cluster { command } => return cluster::run(command, &loaded.config, cli.json).await,
         Command::Schema { command } => return Box::pin(schema::run(command, &loaded.config, cli.json)).await,
-        Command::Config { command } => return Box::pin(config_command::run(&command, &loaded, &additions, cli.json)).await,
+        Command::Config { command } => return Box::pin(config_command::run(&command, &loaded, cli.json)).await,
         Command::Restore(args) => return Box::pin(restore::run(args, &loaded.config, cli.json)).await,
         Command::Outbound { command } => return Box::pin(outbound::run(command, &loaded, cli.json)).await,
         Command::Backup(args) => {

@@ -8,7 +8,7 @@ use clap::Args;
 use super::output;
 use crate::admin::plan::{self, Machine, Measurements, NodeLimits, PlanRequest};
 use crate::admin::{AdminCommand, AdminResponse, client};
-use crate::config::{Additions, Backend, Config};
+use crate::config::{Backend, Config};
 
 #[derive(Args)]
 pub struct PlanArgs {
@@ -59,7 +59,7 @@ pub struct PlanArgs {
     check: Option<PathBuf>,
 }
 
-pub async fn run(args: PlanArgs, config: &Config, additions: &Additions, json: bool) -> anyhow::Result<()> {
+pub async fn run(args: PlanArgs, config: &Config, json: bool) -> anyhow::Result<()> {
     let measured = load_measurements(&args.runs, config).await?;
     if let Some(file) = &args.check {
         let checked = plan::check(&read(file, false)?, &measured)?;
@@ -70,7 +70,7 @@ pub async fn run(args: PlanArgs, config: &Config, additions: &Additions, json: b
     let mut estimate = plan::plan(args.workload(config, measured.machine)?, &measured)?;
     estimate.notes.extend(store_note(config.store.backend, estimate.required.nodes.likely));
     if config.store.backend == Backend::Cql {
-        let notes = plan::database_notes(&estimate, additions.cluster.slots, additions.cql.append_gap_ms);
+        let notes = plan::database_notes(&estimate, config.cluster.slots, config.cql.append_gap_ms);
         estimate.notes.extend(notes);
     }
     output::print(&if json { format!("{}\n", serde_json::to_string(&estimate)?) } else { estimate.to_string() });

@@ -102,7 +102,7 @@ fn progress_bar() -> anyhow::Result<ProgressBar> {
     Ok(ProgressBar::new(0).with_style(style).with_finish(ProgressFinish::AndClear))
 }
 
-pub async fn resume(config: &Config, keeps_edit_history: bool, is_full: bool, json: bool) -> anyhow::Result<()> {
+pub async fn resume(config: &Config, is_full: bool, json: bool) -> anyhow::Result<()> {
     let shown = client::display_path(&config.node.data_dir);
     let has_store = data::embedded_store_dir(config).is_none_or(|folder| folder.exists());
     ensure!(has_store, "there is no embedded store in {shown}; run the command with a node's configuration");
@@ -112,7 +112,7 @@ pub async fn resume(config: &Config, keeps_edit_history: bool, is_full: bool, js
         eprintln!("found {}; if you have loaded any table since the last attempt, stop and delete this file", checkpoint.display());
     }
     let options = ResumeOptions { is_full, checkpoint: Some(&checkpoint), checkpoint_interval: CHECKPOINT_INTERVAL };
-    let resumed = resume_opened(config, &opened, keeps_edit_history, options).await;
+    let resumed = resume_opened(config, &opened, options).await;
     // Closing an embedded store blocks.
     tokio::task::spawn_blocking(move || drop(opened)).await?;
     let (Resumed { installation, lost_events, uncertain_members }, work) = resumed?;
@@ -141,7 +141,6 @@ pub async fn resume(config: &Config, keeps_edit_history: bool, is_full: bool, js
 async fn resume_opened(
     config: &Config,
     opened: &data::Opened,
-    keeps_edit_history: bool,
     options: ResumeOptions<'_>,
 ) -> anyhow::Result<(Resumed, ResumeWork)> {
     // The first steps halt the installation and fence every journal. An embedded store is locked instead.
@@ -171,7 +170,7 @@ async fn resume_opened(
         bar.set_length(total as u64);
         bar.set_position(done as u64);
     };
-    let resumption = Resumption { journal: &*journal, records: &*opened.records, epoch, keeps_edit_history, on_progress };
+    let resumption = Resumption { journal: &*journal, records: &*opened.records, epoch, keeps_edit_history: config.privacy.edit_history, on_progress };
     // The replicas of a snapshot have different ages too, so a quorum can lack a row.
     match on_all_replicas(resumption.run_with(options)).await {
         Err(error @ store::Error::Unknown(_)) => {

@@ -1,6 +1,6 @@
 //! The configuration reference, from the doc comments and defaults of the section structs.
 
-use hubbub::config::{Additions, Config};
+use hubbub::config::{Config};
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
@@ -31,16 +31,8 @@ fn schema_of<T: JsonSchema>() -> Value {
 
 #[test]
 fn the_page_is_current() {
-    let mut schema = schema_of::<Config>();
+    let schema = schema_of::<Config>();
     let mut defaults = serde_json::to_value(Config::default()).unwrap();
-    let added_schema = schema_of::<Additions>();
-    let added_defaults = serde_json::to_value(Additions::default()).unwrap();
-    for (section, keys) in added_defaults.as_object().unwrap() {
-        for (key, default) in keys.as_object().unwrap() {
-            defaults[section][key] = default.clone();
-            schema["properties"][section]["properties"][key] = added_schema["properties"][section]["properties"][key].clone();
-        }
-    }
     defaults.sort_all_objects();
     let mut page = INTRODUCTION.to_owned();
     for (section, keys) in defaults.as_object().unwrap() {

@@ -35,7 +35,7 @@ impl TestServer {
         config.listen.http.set_port(0);
         config.listen.admin.set_port(0);
         config.edge.io_workers = 1;
-        Self { node: app::start_with(&config, &Default::default()).await.unwrap(), _data: data }
+        Self { node: app::start(&config).await.unwrap(), _data: data }
     }
 
     pub async fn sign_up(&self, name: &str) -> SignedIn {

@@ -28,7 +28,7 @@ impl Config {
         let is_http = url::Url::parse(&self.node.public_url).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));
         reject_if(!self.node.public_url.is_empty() && !is_http, "node.public_url", "expected a URL such as https://chat.example.org")?;
         self.encryption.master_key().map_err(|error| ("encryption.key".to_owned(), error.to_string()))?;
-        self.cluster.check()?;
+        self.check_cluster()?;
         self.edge.origins.iter().try_for_each(|entry| check_allowed_origin(entry))?;
         self.edge.nodes.iter().try_for_each(|entry| check_node_origin("edge.nodes", entry))?;
         reject_if(self.edge.nodes.len() > NODES_MAX, "edge.nodes", "at most 64 entries are allowed")?;
@@ -38,6 +38,7 @@ impl Config {
         if self.auth.signup != hubbub_auth::SignUpPolicy::Open {
             self.oidc.check_public_providers()?;
         }
+        reject_if(self.cql.append_gap_ms > 250, "cql.append_gap_ms", "must be at most 250")?;
         self.check_store()?;
         self.files.check()?;
         self.backup.check("backup")?;
@@ -54,8 +55,20 @@ impl Config {
         self.check_limits()
     }
 
+    fn check_cluster(&self) -> Result<(), Problem> {
+        self.cluster.check()?;
+        let slots = self.cluster.slots;
+        reject_if(!slots.is_power_of_two() || slots > cluster::state::SLOTS_MAX, "cluster.slots", "must be a power of two between 1 and 16,384")?;
+        if !self.cluster.client_origin.is_empty() {
+            check_node_origin("cluster.client_origin", &self.cluster.client_origin)?;
+        }
+        self.cluster.check_scale().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))
+    }
+
     fn check_auth(&self) -> Result<(), Problem> {
         let auth = &self.auth;
+        check_issuers("auth.linking_issuers", &auth.linking_issuers)?;
+        check_issuers("auth.claiming_issuers", &auth.claiming_issuers)?;
         reject_if(auth.issuer.is_empty(), "auth.issuer", "must not be empty")?;
         for (key, value) in [
             ("auth.refresh_days", u64::from(auth.refresh_days)),
@@ -147,7 +160,7 @@ fn check_allowed_origin(entry: &str) -> Result<(), Problem> {
     reject_if(!is_valid, "edge.origins", &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
 }
 
-pub(super) fn check_node_origin(key: &str, entry: &str) -> Result<(), Problem> {
+fn check_node_origin(key: &str, entry: &str) -> Result<(), Problem> {
     let is_http = entry.starts_with("http://") || entry.starts_with("https://");
     let expected = r#""https://chat.example.org", without a path or wildcard"#;
     reject_if(!is_http || !is_origin(entry), key, &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
@@ -161,7 +174,7 @@ fn is_origin(origin: &str) -> bool {
 }
 
 /// A JWT issuer's name may contain spaces, but a URL cannot.
-pub(super) fn check_issuers(key: &str, issuers: &[String]) -> Result<(), Problem> {
+fn check_issuers(key: &str, issuers: &[String]) -> Result<(), Problem> {
     let is_invalid = |issuer: &String| has_stray_syntax(issuer) || (issuer.contains("://") && issuer.contains(' '));
     let problem = "expected one issuer per entry, without quotes or brackets around it; in a variable, separate them with commas";
     reject_if(issuers.iter().any(is_invalid), key, problem)
@@ -214,8 +227,8 @@ mod tests {
             let variable = format!("HUBBUB_{section}_{key}").to_uppercase();
             let load = |text: &str| {
                 let environment = issuers.into_iter().chain([(variable.as_str(), text)]);
-                let loaded = crate::load_with_additions(None, environment.map(|(name, value)| (name.to_owned(), value.to_owned())));
-                loaded.map(|(loaded, additions)| loaded.to_json_with(&additions)[section][key].clone())
+                let loaded = crate::load(None, environment.map(|(name, value)| (name.to_owned(), value.to_owned())));
+                loaded.map(|loaded| loaded.to_json()[section][key].clone())
             };
             for text in [format!("{a},{b}"), format!(" {a} , {b}\r\n"), format!("{a},\r\n{b},\r\n")] {
                 assert_eq!(load(&text), Ok(serde_json::json!([a, b])), "{variable}={text}");

@@ -1,6 +1,7 @@
-//! The `[cluster]` section: the node's peer address and how it joins.
+//! The `[cluster]` section: the node's peer address, how it joins, and its share of the work.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 use cluster::member::Token;
 use schemars::JsonSchema;
@@ -28,11 +29,36 @@ pub struct Cluster {
     ///
     /// Used only until the node has joined. Prefer `HUBBUB_CLUSTER_TOKEN_FILE` or `serve --token-file`.
     pub token: String,
+    /// This machine's private IP address, on which `cluster.listen`, `listen.http` and `listen.admin` then listen by default.
+    ///
+    /// The ports are 7100, 8080 and 9090. Each of those keys overrides it. A public address applies only to `cluster.listen`.
+    pub address: String,
+    /// Ask idle clients to reconnect while this node holds more than its share of the cluster's connections.
+    ///
+    /// Shares follow `cluster.weight`. With `false`, the node moves no clients, and no other node moves clients for its sake.
+    pub balance_connections: bool,
+    /// The origin at which clients reach this node alone, such as `https://chat3.example.org`.
+    ///
+    /// Nodes with too many connections then send clients here. A client follows only if its application or `edge.nodes` lists it.
+    pub client_origin: String,
+    /// Slots of a new cluster, fixed for the life of the data: a power of two up to 16,384.
+    ///
+    /// 256 suit up to about 32 nodes. More slots divide more evenly among the nodes, but batch less and take longer to start and fail over
+    /// on a database. Existing data keeps its count, and a node without a shared store and `cluster.listen` creates 256.
+    pub slots: u16,
+    /// HTTPS URL of the `scale` subresource of the nodes' Kubernetes StatefulSet. The Helm chart sets it.
+    ///
+    /// A member whose pod is beyond the replica count leaves the cluster when it stops. Scaling to zero keeps all members.
+    pub scale_url: String,
+    /// Advertised host name of the StatefulSet's pods, with `*` for the ordinal: `chat-*.chat-nodes.default.svc`.
+    pub scale_hosts: String,
+    /// Directory with the `token` and `ca.crt` for `cluster.scale_url`.
+    pub scale_credentials: PathBuf,
 }
 
 impl Default for Cluster {
     fn default() -> Self {
-        Self { listen: String::new(), advertise: String::new(), zone: String::new(), weight: 100, join: Vec::new(), token: String::new() }
+        Self { listen: String::new(), advertise: String::new(), zone: String::new(), weight: 100, join: Vec::new(), token: String::new(), address: String::new(), balance_connections: true, client_origin: String::new(), slots: 256, scale_url: String::new(), scale_hosts: String::new(), scale_credentials: PathBuf::new() }
     }
 }
 
@@ -55,6 +81,21 @@ impl Cluster {
         match self.token.trim().parse::<Token>() {
             Err(error) if !self.token.is_empty() => invalid("cluster.token", error.to_string()),
             _ => Ok(()),
+        }
+    }
+
+    /// Errors: a key and its problem.
+    pub(super) fn check_scale(&self) -> Result<(), (&'static str, &'static str)> {
+        if self.scale_url.is_empty() {
+            Ok(())
+        } else if !self.scale_url.starts_with("https://") {
+            Err(("cluster.scale_url", "must start with https://"))
+        } else if self.scale_hosts.matches('*').count() != 1 {
+            Err(("cluster.scale_hosts", "must be the pods' host name, with one * for the ordinal"))
+        } else if self.scale_credentials.as_os_str().is_empty() {
+            Err(("cluster.scale_credentials", "is required with cluster.scale_url"))
+        } else {
+            Ok(())
         }
     }
 

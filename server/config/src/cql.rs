@@ -25,6 +25,11 @@ pub struct Cql {
     pub tls_ca: PathBuf,
     /// Run on a Cassandra whose commit log or Paxos settings can lose acknowledged messages, or cannot be read.
     pub accept_data_loss: bool,
+    /// Minimum time between the starts of a slot's journal appends, up to 250. Zero turns the gap off.
+    ///
+    /// Posts that arrive within the gap share one lightweight transaction, and wait for at most this long. A post to a quiet slot, a full
+    /// block and a user who has the slot to themselves do not wait.
+    pub append_gap_ms: u32,
 }
 
 impl Default for Cql {
@@ -37,6 +42,7 @@ impl Default for Cql {
             password: String::new(),
             tls_ca: PathBuf::new(),
             accept_data_loss: false,
+            append_gap_ms: 50,
         }
     }
 }

@@ -51,14 +51,14 @@ fn is_private(ip: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
 
-    use crate::{Backend, Config, Error, load_with_additions};
+    use crate::{Backend, Config, Error, load};
 
     const CONTACT_POINTS: (&str, &str) = ("HUBBUB_CQL_CONTACT_POINTS", "db:9042");
     const PASSWORD: (&str, &str) = ("HUBBUB_CQL_PASSWORD", "secret");
 
     fn config(variables: &[(&str, &str)]) -> Result<Config, Error> {
         let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        load_with_additions(None, variables).map(|(loaded, _)| loaded.config)
+        load(None, variables).map(|loaded| loaded.config)
     }
 
     #[test]

@@ -2,7 +2,6 @@
 //!
 //! It is read once at start-up and passed to each component by value.
 
-mod additions;
 mod api_keys;
 mod assistant;
 mod backup;
@@ -11,7 +10,6 @@ mod check;
 mod cluster;
 mod cql;
 mod data;
-mod discovery;
 mod encryption;
 mod files;
 mod implied;
@@ -40,10 +38,8 @@ use ipnet::IpNet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::additions::merge;
 use crate::limits::Limits;
 
-pub use additions::{Additions, ClusterAdditions};
 pub use api_keys::ApiKeys;
 pub use assistant::Assistant;
 pub use backup::Backup;
@@ -54,8 +50,7 @@ pub use data::{Backend, Rooms, Store};
 pub use encryption::Encryption;
 pub use files::Files;
 pub use hubbub_telemetry::logs::{Log, LogFormat};
-pub use load::load_with_additions;
-pub use load::{Error, FILE_VARIABLE};
+pub use load::{Error, FILE_VARIABLE, load};
 pub use notify::{Mail, Push};
 pub use outbound::Outbound;
 pub use previews::Previews;
@@ -172,10 +167,18 @@ pub struct Auth {
     pub signups_per_address_burst: u32,
     /// Interval between further sign-ups from that address.
     pub signups_per_address_interval_ms: u64,
+    /// Issuers whose users may link other single sign-on identities, and sign in through those.
+    ///
+    /// Such a sign-in does not check the rules of the issuer that created the account. Accounts with a password can always link.
+    pub linking_issuers: Vec<String>,
+    /// Single sign-on issuers whose verified address claims an imported author's account at a user's first sign-in.
+    ///
+    /// Anyone who can get an address verified at such a provider gets that author's history, including direct messages.
+    pub claiming_issuers: Vec<String>,
 }
 
 /// Browser origins, proxies and I/O workers.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Edge {
     /// Additional allowed origins, as browsers send them (`https://chat.example.org`, `capacitor://localhost`), or wildcards.
@@ -196,6 +199,8 @@ pub struct Edge {
     pub client_address_header: String,
     /// I/O worker threads for client connections. 0: one per core.
     pub io_workers: usize,
+    /// Serve clients that cannot open a WebSocket over plain HTTP, at `/v1/stream`. Set it on every node.
+    pub http_fallback: bool,
 }
 
 /// End-to-end delivery checks between cluster nodes.
@@ -225,6 +230,12 @@ impl Default for Node {
     }
 }
 
+impl Default for Edge {
+    fn default() -> Self {
+        Self { origins: Vec::new(), nodes: Vec::new(), trusted_proxies: Vec::new(), client_address_header: String::new(), io_workers: 0, http_fallback: true }
+    }
+}
+
 impl Default for Listen {
     fn default() -> Self {
         let local = |port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port);
@@ -233,6 +244,11 @@ impl Default for Listen {
 }
 
 impl Config {
+    /// Every key, by section.
+    fn to_table(&self) -> toml::Table {
+        toml::Table::try_from(self).expect("every setting has a TOML form")
+    }
+
     /// What users may do. The server API's users follow `jwt.deny`, unless their issuer has its own entry.
     pub fn user_policy(&self) -> Policy {
         let mut denied: HashMap<String, Vec<Permission>> = HashMap::new();
@@ -274,6 +290,8 @@ impl Default for Auth {
             wrong_per_address_interval_ms: auth.address_interval_ms,
             signups_per_address_burst: auth.signup_burst,
             signups_per_address_interval_ms: auth.signup_interval_ms,
+            linking_issuers: Vec::new(),
+            claiming_issuers: Vec::new(),
         }
     }
 }
@@ -311,13 +329,9 @@ pub struct Loaded {
 
 impl Loaded {
     /// Renders TOML with the source of each key that was set. Secrets are redacted.
-    pub fn print_with(&self, additions: &Additions) -> String {
-        self.print_sections(merge(&self.config, additions))
-    }
-
-    fn print_sections(&self, sections: toml::Table) -> String {
+    pub fn to_toml(&self) -> String {
         let mut text = String::new();
-        for (section, value) in sections {
+        for (section, value) in self.config.to_table() {
             text.push_str(&format!("[{section}]\n"));
             for (key, value) in value.as_table().into_iter().flatten() {
                 let path = format!("{section}.{key}");
@@ -331,8 +345,8 @@ impl Loaded {
     }
 
     /// Renders JSON. Secrets are redacted.
-    pub fn to_json_with(&self, additions: &Additions) -> serde_json::Value {
-        serde_json::to_value(redacted("", merge(&self.config, additions).into())).unwrap_or_default()
+    pub fn to_json(&self) -> serde_json::Value {
+        serde_json::to_value(redacted("", self.config.to_table().into())).unwrap_or_default()
     }
 }
 

@@ -65,6 +65,10 @@ pub struct Limits {
     pub user_events_per_minute: u32,
     /// Burst allowance for `user_events_per_minute`.
     pub user_events_burst: u32,
+    /// Signals per user and node, with bursts of twice as many. A signal counts once per started 256 bytes. Beyond it: `rate_limited`.
+    ///
+    /// Signals do not count against `user_events_per_minute`, but further ones of any size pass at that rate and with that burst.
+    pub user_signals_per_second: u32,
 
     /// Bytes queued per connection. Beyond it, ephemeral events are dropped, then rooms are `behind`.
     pub outbox_bytes_max: usize,
@@ -125,6 +129,7 @@ impl Default for Limits {
             requests_in_flight_max: 16,
             user_events_per_minute: 120,
             user_events_burst: 20,
+            user_signals_per_second: 30,
             outbox_bytes_max: 1024 * 1024,
             outbox_frames_max: 1_000,
             slow_ms: 10_000,

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use toml::de::DeTable;
 use toml::{Table, Value};
 
-use super::additions::{Additions, merge, split};
 use super::implied::{self, Implied};
 use super::nearest::nearest;
 use super::{Config, Loaded};
@@ -49,7 +48,7 @@ fn one_line(problem: &str) -> String {
 }
 
 /// An explicit `file` must exist. Without one, `hubbub.toml` in the working directory is read if it is present.
-pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<(Loaded, Additions), Error> {
+pub fn load(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, Error> {
     let mut loader = Loader { values: default_values(), sources: BTreeMap::new(), warnings: Vec::new() };
     let default = PathBuf::from(FILE_NAME);
     if let Some(file) = file.or(default.is_file().then_some(&default)) {
@@ -57,33 +56,17 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
     }
     loader.read_environment(environment)?;
     loader.apply_implied()?;
-    let (config, additions) = loader.build()?;
+    let config = loader.build()?;
     config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
-    additions.oidc.check(&config.oidc).map_err(|(path, problem)| loader.invalid_key(path, problem))?;
-    let auth = &additions.auth;
-    for (key, issuers) in [("auth.linking_issuers", &auth.linking_issuers), ("auth.claiming_issuers", &auth.claiming_issuers)] {
-        super::check::check_issuers(key, issuers).map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
-    }
-    if !additions.cluster.slots.is_power_of_two() || additions.cluster.slots > cluster::state::SLOTS_MAX {
-        return Err(loader.invalid_key("cluster.slots", "must be a power of two between 1 and 16,384".to_owned()));
-    }
-    if !additions.cluster.client_origin.is_empty() {
-        let checked = super::check::check_node_origin("cluster.client_origin", &additions.cluster.client_origin);
-        checked.map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
-    }
-    if additions.cql.append_gap_ms > 250 {
-        return Err(loader.invalid_key("cql.append_gap_ms", "must be at most 250".to_owned()));
-    }
-    additions.cluster.check_scale().map_err(|(path, problem)| loader.invalid_key(path, problem.to_owned()))?;
     // An empty secret file must not turn encryption off unnoticed.
     if config.encryption.key.is_empty() && loader.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
         return Err(loader.invalid_key("encryption.key", "the key file is empty".to_owned()));
     }
-    Ok((Loaded { config, sources: loader.sources, warnings: loader.warnings }, additions))
+    Ok(Loaded { config, sources: loader.sources, warnings: loader.warnings })
 }
 
 fn default_values() -> Table {
-    merge(&Config::default(), &Additions::default())
+    Config::default().to_table()
 }
 
 struct Loader {
@@ -204,15 +187,15 @@ impl Loader {
         keys.map(|(section, key)| variable(section, key))
     }
 
-    fn build(&self) -> Result<(Config, Additions), Error> {
-        split(self.values.clone()).map_err(|error| {
+    fn build(&self) -> Result<Config, Error> {
+        self.values.clone().try_into::<Config>().map_err(|error| {
             // Finds the invalid key by applying each one to the defaults on its own.
             let culprit = self.sources.keys().find_map(|path| {
                 let (section, key) = path.split_once('.')?;
                 let mut alone = default_values();
                 let given = &self.values[section][key];
                 let default = alone.get_mut(section)?.as_table_mut()?.insert(key.into(), given.clone())?;
-                let error = split(alone).err()?;
+                let error = alone.try_into::<Config>().err()?;
                 Some(self.invalid_key(path, address_hint(given, &default).unwrap_or_else(|| simplify_type_error(error.message()))))
             });
             culprit.unwrap_or(Error::Wrong { place: "the configuration".into(), problem: error.message().to_owned() })
@@ -286,7 +269,7 @@ mod tests {
         let file = dir.path().join("hubbub.toml");
         std::fs::write(&file, text).unwrap();
         let variables = environment.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        let loaded = load_with_additions(Some(&file), variables).map(|(loaded, _)| loaded);
+        let loaded = load(Some(&file), variables);
         let shorten = |text: String| text.replace(&file.display().to_string(), "hubbub.toml");
         loaded.map_err(|error| match error {
             Error::Wrong { place, problem } => Error::Wrong { place: shorten(place), problem },
@@ -329,9 +312,10 @@ mod tests {
         );
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, &text).unwrap();
-        let (loaded, additions) = load_with_additions(Some(file.path()), std::iter::empty()).unwrap();
-        assert_eq!(additions.oidc.discovery_urls(&loaded.config.oidc), ["https://a.test/x", "", "https://c.test/y"]);
-        assert_eq!(split(merge(&loaded.config, &additions)).unwrap().1.oidc, additions.oidc);
+        let loaded = load(Some(file.path()), std::iter::empty()).unwrap();
+        let urls: Vec<String> = loaded.config.oidc.all().into_iter().map(|provider| provider.discovery_url).collect();
+        assert_eq!(urls, ["https://a.test/x", "", "https://c.test/y"]);
+        assert_eq!(loaded.config.to_table().try_into::<Config>().unwrap(), loaded.config);
         assert!(load_error(&text.replace("https://c.test/y", "y"), &[]).contains("entry 2: discovery_url: expected"));
         assert!(load_error(&text.replace("'https://c.test/y'", "1"), &[]).contains("oidc.providers"));
         assert!(load_error("", &[("HUBBUB_OIDC_DISCOVERY_URL", "https://a.test/x")]).ends_with("requires oidc.issuer"));
@@ -393,16 +377,16 @@ mod tests {
     fn a_former_key_is_rejected_with_its_new_name() {
         assert_eq!(load_error("[edge]\nlots = 1\n", &[]), "hubbub.toml:2: rename \"lots\" to \"io_workers\"");
         assert_eq!(load_error("", &[("HUBBUB_EDGE_LOTS", "1")]), "HUBBUB_EDGE_LOTS: rename it to HUBBUB_EDGE_IO_WORKERS");
-        assert!(read("[edge]\nio_workers = 3\n", &[]).unwrap().print_with(&Default::default()).contains("\nio_workers = 3"));
+        assert!(read("[edge]\nio_workers = 3\n", &[]).unwrap().to_toml().contains("\nio_workers = 3"));
     }
 
     #[test]
-    fn an_added_key_loads_and_prints_like_a_released_one() {
+    fn cluster_keys_load_print_and_are_checked() {
         let variable = [("HUBBUB_CLUSTER_BALANCE_CONNECTIONS".to_owned(), "false".to_owned())];
-        let (loaded, additions) = load_with_additions(None, variable.into_iter()).unwrap();
-        assert!(!additions.cluster.balance_connections && loaded.warnings.is_empty());
-        assert_eq!(loaded.to_json_with(&additions)["cluster"]["balance_connections"], false);
-        let printed = read(&loaded.print_with(&additions), &[]).unwrap();
+        let loaded = load(None, variable.into_iter()).unwrap();
+        assert!(!loaded.config.cluster.balance_connections && loaded.warnings.is_empty());
+        assert_eq!(loaded.to_json()["cluster"]["balance_connections"], false);
+        let printed = read(&loaded.to_toml(), &[]).unwrap();
         assert!(printed.config == loaded.config && printed.sources.contains_key("cluster.balance_connections"));
         for slots in [0, 100, 32_768] {
             assert!(load_error(&format!("[cluster]\nslots = {slots}\n"), &[]).contains("cluster.slots: must be a power of two"));
@@ -443,7 +427,7 @@ mod tests {
     #[test]
     fn the_printed_configuration_loads_unchanged() {
         let loaded = read("[auth]\nsignup = \"closed\"\n", &[("HUBBUB_NODE_DATA_DIR", "x y")]).unwrap();
-        let text = loaded.print_with(&Default::default());
+        let text = loaded.to_toml();
         assert!(text.contains("data_dir = \"x y\"  # HUBBUB_NODE_DATA_DIR\n"), "{text}");
         assert_eq!(read(&text, &[]).unwrap().config, loaded.config);
     }

@@ -16,12 +16,16 @@ pub struct Trace {
     pub otlp: String,
     /// Collector headers as comma-separated `name=value`. Prefer `HUBBUB_TRACE_OTLP_SECRET_FILE`.
     pub otlp_secret: String,
+    /// Measure the CPU time under node-wide locks, as `hubbub_lock_held_nanoseconds_total`.
+    ///
+    /// Adds a system call to each use of such a lock. Turn it on to find out why a node cannot use all its cores.
+    pub lock_times: bool,
 }
 
 impl Default for Trace {
     fn default() -> Self {
         let trace = actors::trace::Config::default();
-        Self { ratio: trace.ratio, messages_max: trace.messages_max, otlp: String::new(), otlp_secret: String::new() }
+        Self { ratio: trace.ratio, messages_max: trace.messages_max, otlp: String::new(), otlp_secret: String::new(), lock_times: false }
     }
 }
 

@@ -33,6 +33,8 @@ impl Config {
             Self { node, listen, auth, jwt, oidc, api_keys, edge, store, encryption, rooms, limits, canary, log, ..Self::default() };
         let Files { file_bytes_max, user_bytes_max, reserve_bytes, ffmpeg, vips, backup, .. } = self.files.clone();
         config.files = Files { file_bytes_max, user_bytes_max, reserve_bytes, ffmpeg, vips, backup, ..config.files };
+        (config.privacy.edit_history, config.privacy.open_presence) = (self.privacy.edit_history, self.privacy.open_presence);
+        config.trace.lock_times = self.trace.lock_times;
         config.backup = self.backup_service();
         config.store.backend = Backend::Embedded;
         (config.outbound.allow_public, config.previews.enabled) = (false, false);

@@ -16,7 +16,8 @@ pub(crate) struct SignalLimit {
 }
 
 impl SignalLimit {
-    pub(crate) fn new(limits: &Limits, tokens_per_second: u32) -> Self {
+    pub(crate) fn new(limits: &Limits) -> Self {
+        let tokens_per_second = limits.user_signals_per_second;
         let by_size = Users::new(&Limits {
             user_events_per_minute: tokens_per_second.saturating_mul(60),
             user_events_burst: tokens_per_second.saturating_mul(2),
@@ -41,7 +42,7 @@ mod tests {
 
     /// How many of `count` signals pass, if one is sent every `every_ms`.
     fn admitted(tokens_per_second: u32, bytes: usize, count: u64, every_ms: u64) -> usize {
-        let limit = SignalLimit::new(&Limits::default(), tokens_per_second);
+        let limit = SignalLimit::new(&Limits { user_signals_per_second: tokens_per_second, ..Limits::default() });
         (0..count).filter(|number| limit.admit(UserId::default(), bytes, number * every_ms).is_ok()).count()
     }
 

@@ -12,7 +12,6 @@ use std::time::Instant;
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use axum::http::HeaderMap;
 use bytes::Bytes;
-use hubbub_config::Additions;
 use hubbub_config::limits::Limits;
 use hubbub_telemetry::logs::RequestId;
 use mio::Poll;
@@ -85,7 +84,6 @@ pub(super) struct WorkerHandle {
 
 pub struct Prepared {
     limits: Limits,
-    signals_per_second: u32,
     polls: Vec<Poll>,
     handles: Vec<Arc<WorkerHandle>>,
     queues: Vec<WorkerQueue>,
@@ -102,9 +100,8 @@ pub struct IoWorkers {
 impl IoWorkers {
     /// Prepares `count` workers, normally one per core.
     pub fn prepare(limits: &Limits, count: u16) -> io::Result<Prepared> {
-        let signals_per_second = Additions::default().limits.user_signals_per_second;
         let mut prepared =
-            Prepared { limits: limits.clone(), signals_per_second, polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
+            Prepared { limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;
             let handle = Arc::new(WorkerHandle {
@@ -200,10 +197,6 @@ impl IoWorkers {
 }
 
 impl Prepared {
-    #[must_use]
-    pub fn with_signal_rate(self, signals_per_second: u32) -> Self {
-        Self { signals_per_second, ..self }
-    }
     pub fn queues(&self) -> Vec<WorkerQueue> {
         self.queues.clone()
     }
@@ -212,13 +205,13 @@ impl Prepared {
     }
 
     pub fn start_with_mode(self, mode: WorkerMode, sink: WorkerEventSink) -> io::Result<IoWorkers> {
-        let Self { limits, signals_per_second, polls, handles, queues } = self;
+        let Self { limits, polls, handles, queues } = self;
         let anonymous_rate = |user_events_burst| {
             Users::new(&Limits { user_events_per_minute: limits.anonymous_requests_per_minute, user_events_burst, ..Limits::default() })
         };
         let shared = Arc::new(Shared {
             users: Arc::new(Users::new(&limits)),
-            signals: SignalLimit::new(&limits, signals_per_second),
+            signals: SignalLimit::new(&limits),
             // All of an address's viewers must be able to reconnect at once, more than one time.
             anonymous_connects: anonymous_rate(limits.anonymous_per_address_max.saturating_mul(4)),
             anonymous_requests: anonymous_rate(limits.anonymous_requests_per_minute.div_ceil(4)),

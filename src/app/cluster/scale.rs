@@ -12,7 +12,7 @@ use reqwest::{Certificate, Client};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
 
-use crate::config::Additions;
+use crate::config::Config;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// A stopping node must decide within its pod's grace period.
@@ -43,8 +43,8 @@ pub struct StatefulSet {
 }
 
 impl StatefulSet {
-    pub fn configured(additions: &Additions) -> Option<Self> {
-        let options = &additions.cluster;
+    pub fn configured(config: &Config) -> Option<Self> {
+        let options = &config.cluster;
         (!options.scale_url.is_empty()).then(|| Self {
             url: options.scale_url.clone(),
             hosts: options.scale_hosts.clone(),

@@ -52,8 +52,8 @@ pub async fn start(cx: &mut Wiring<'_>, parts: Parts<'_>) -> anyhow::Result<Auth
         policy: SignInPolicy { has_jwt_issuer: !config.jwt.all().is_empty(), sso: providers.list().into_iter().next() },
         linking: LinkingPolicy {
             providers: provider_issuers(config),
-            permitted: cx.additions.auth.linking_issuers.clone(),
-            claiming: cx.additions.auth.claiming_issuers.clone(),
+            permitted: config.auth.linking_issuers.clone(),
+            claiming: config.auth.claiming_issuers.clone(),
             default_issuer: config.jwt.issuer.clone(),
         },
         serving: Some(serving),

@@ -10,12 +10,11 @@ use store::Ephemeral;
 use store::encryption::Keys;
 use tokio::task::JoinSet;
 
-use crate::config::{Additions, Config};
+use crate::config::{Config};
 use crate::telemetry::health::Health;
 
 pub struct Wiring<'a> {
     pub config: &'a Config,
-    pub additions: &'a Additions,
     pub host: Host,
     pub health: Health,
     pub outbound: Outbound,

@@ -15,8 +15,7 @@ use crate::auth::{Auth, LinkData};
 pub fn start(cx: &Wiring<'_>) -> anyhow::Result<(Arc<OidcProviders>, Arc<JwtIssuers>)> {
     let config = cx.config;
     let client = cx.outbound.trusted().clone();
-    let providers = OidcProviders::new(&config.oidc, &client, &cx.secret("oidc nonce"))?;
-    let providers = Arc::new(providers.with_discovery_urls(cx.additions.oidc.discovery_urls(&config.oidc)));
+    let providers = Arc::new(OidcProviders::new(&config.oidc, &client, &cx.secret("oidc nonce"))?);
     let issuers = Arc::new(JwtIssuers::new(&config.jwt, &client));
     if !providers.list().is_empty() || !config.jwt.all().is_empty() {
         let providers = providers.clone();

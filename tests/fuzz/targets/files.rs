@@ -74,7 +74,7 @@ const WORDS: &[&str] = &[
 ];
 
 fn config_seeds() -> Vec<Vec<u8>> {
-    let whole = config::load_with_additions(None, empty()).map(|(loaded, additions)| loaded.print_with(&additions)).unwrap_or_default();
+    let whole = config::load(None, empty()).map(|loaded| loaded.to_toml()).unwrap_or_default();
     let small = "# a comment\n[node]\ndata_dir = \"x\"\n[edge]\norigins = [\"https://a.example\"]\n[limits]\nheartbeat_ms = 5_000\n";
     vec![whole.into_bytes(), small.as_bytes().to_vec(), b"[auth]\nsignup = \"closed\"\n[log]\nlevel = \"debug\"\n".to_vec()]
 }
@@ -84,12 +84,12 @@ fn config(input: &[u8]) {
     let folder = folder();
     let file = folder.path().join("hubbub.toml");
     std::fs::write(&file, input).expect("the file is written");
-    match config::load_with_additions(Some(&file), empty()) {
+    match config::load(Some(&file), empty()) {
         Err(error) => assert_readable(&error.to_string()),
-        Ok((loaded, additions)) => {
-            std::fs::write(&file, loaded.print_with(&additions)).expect("the file is written");
-            let (again, its_additions) = config::load_with_additions(Some(&file), empty()).expect("the printed configuration loads");
-            assert_eq!(again.to_json_with(&its_additions), loaded.to_json_with(&additions));
+        Ok(loaded) => {
+            std::fs::write(&file, loaded.to_toml()).expect("the file is written");
+            let again = config::load(Some(&file), empty()).expect("the printed configuration loads");
+            assert_eq!(again.to_json(), loaded.to_json());
         }
     }
 }

@@ -29,7 +29,7 @@ use crate::{Error, ExternalUser, secret};
 
 pub struct OidcProvider {
     settings: OidcSettings,
-    pub(super) discovery_url: String,
+    discovery_url: String,
     client: reqwest::Client,
     tokens: TokenClient,
     nonce_key: hmac::Key,
@@ -44,7 +44,7 @@ impl OidcProvider {
     pub fn new(settings: OidcSettings, client: &reqwest::Client, secret: &[u8]) -> Self {
         Self {
             tokens: TokenClient::new(client.clone(), settings.client_id.clone(), settings.client_secret.clone()),
-            discovery_url: Metadata::standard_url(&settings),
+            discovery_url: if settings.discovery_url.is_empty() { Metadata::standard_url(&settings) } else { settings.discovery_url.clone() },
             settings,
             client: client.clone(),
             nonce_key: hmac::Key::new(hmac::HMAC_SHA256, secret),

@@ -17,14 +17,6 @@ impl OidcProviders {
         settings.all().into_iter().map(provider).collect::<anyhow::Result<_>>().map(Self)
     }
 
-    /// `urls` are in the order of the providers. An empty one keeps the standard location.
-    pub fn with_discovery_urls(mut self, urls: Vec<String>) -> Self {
-        for (provider, url) in self.0.iter_mut().zip(urls).filter(|(_, url)| !url.is_empty()) {
-            provider.discovery_url = url;
-        }
-        self
-    }
-
     pub fn all(&self) -> &[OidcProvider] {
         &self.0
     }

@@ -63,6 +63,8 @@ impl From<CreateUsers> for Value {
 pub struct OidcSettings {
     /// The provider's issuer URL.
     pub issuer: String,
+    /// The full URL of the provider's discovery document, if that is not under `issuer`, as with Azure AD B2C.
+    pub discovery_url: String,
     /// The client id. Register the web client's URL plus `/oidc` as its redirect URI.
     pub client_id: String,
     /// The client secret. Leave it empty for a public client.
@@ -100,6 +102,7 @@ impl Default for OidcSettings {
     fn default() -> Self {
         Self {
             issuer: String::new(),
+            discovery_url: String::new(),
             client_id: String::new(),
             client_secret: String::new(),
             name: "SSO".to_owned(),
@@ -124,6 +127,9 @@ impl OidcSettings {
     }
 
     pub fn check(&self) -> Result<(), Problem> {
+        if !self.discovery_url.is_empty() && self.issuer.is_empty() {
+            return Err(("oidc.discovery_url".to_owned(), "requires oidc.issuer".to_owned()));
+        }
         // A rule in a section without an issuer would look as if it applied to the listed providers.
         let has_own = match self.providers.as_slice() {
             [] => !self.issuer.is_empty() || !self.client_id.is_empty() || self.only,
@@ -161,6 +167,7 @@ impl OidcSettings {
                 "issuer",
                 "expected the issuer URL, such as \"https://id.example.org/realms/main\"; a discovery URL belongs in discovery_url",
             ),
+            (!self.discovery_url.is_empty() && !is_http_url(&self.discovery_url), "discovery_url", "expected an http or https URL"),
             (self.client_id.is_empty(), "client_id", "is required with oidc.issuer"),
             (
                 self.kind() == ProviderKind::Github && self.claims.has_rule_on("groups"),
