@@ -5,8 +5,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hubbub::config::limits::Limits;
-use hubbub::edge::{IoWorkers, Listener, Origins, TrustedProxies, WorkerMode};
+use hubbub_config::limits::Limits;
+use hubbub_edge::{IoWorkers, Listener, Origins, TrustedProxies, WorkerMode};
 use tokio::net::TcpListener;
 
 #[tokio::main(flavor = "current_thread")]

@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::bail;
+use hubbub_admin::cluster::StandaloneReason;
+use hubbub_config::{Backend, Config};
+use hubbub_edge::{Certificates, Origins};
 use schema::InstallationId;
 use store::{LimitedRecords, Records};
 
-use crate::app::cluster::{self, StandaloneReason};
-use crate::app::data;
-use crate::config::{Backend, Config};
-use crate::edge::{Certificates, Origins};
+use crate::control::cluster;
+use crate::storage::data;
 
 /// Validates the files and addresses that the configuration names, without starting anything. Returns the first problem.
 pub fn check(config: &Config) -> anyhow::Result<()> {

@@ -1,15 +1,7 @@
 //! Wires a node together: from the configuration to a running node, and from a signal to a stopped one.
 
-mod active;
 mod address;
-pub(crate) mod binding;
-pub mod cluster;
 mod configured;
-pub mod data;
-mod dispatch;
-pub(crate) mod feature_level;
-pub mod file_transfer;
-pub mod memory;
 mod operators;
 mod router;
 mod serve;
@@ -24,20 +16,19 @@ mod wiring;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use ::cluster::{Member, NodeId, Ring, Table};
 use actors::{ClusterContext, Node};
-use features::engagement::Engagement;
+use cluster::{Member, NodeId, Ring, Table};
+use features::engagement::{ActiveUserTracker, Engagement};
+use hubbub_admin::AdminHandler;
+use hubbub_admin::maintenance::Maintenance;
+use hubbub_admin::observe::Observer;
+use hubbub_auth::Auth;
+use hubbub_config::Config;
+use hubbub_edge::{IoWorkers, Listener};
+use hubbub_telemetry::health::Health;
 use store::embedded::Lock;
 
-use self::active::ActiveUserTracker;
-use self::data::Opened;
-use crate::admin::maintenance::Maintenance;
-use crate::admin::observe::Observer;
-use crate::admin::{self, AdminHandler};
-use crate::auth::Auth;
-use crate::config::Config;
-use crate::edge::{IoWorkers, Listener};
-use crate::telemetry::health::Health;
+use crate::storage::data::{self, Opened};
 
 pub use address::bind;
 pub use configured::check;
@@ -77,7 +68,7 @@ pub(crate) async fn transfer_handler(config: &Config, opened: Opened) -> anyhow:
     let handler = offline_handler(config, opened).await?;
     let host = features::Host::new(handler.node.clone()).with_listing(config.listing());
     let transfers = wiring::transfer::offline(config, host, handler.auth.clone(), files_key).await?;
-    Ok(AdminHandler { transfers: Some(admin::transfer::Transfers::new(transfers)), ..handler })
+    Ok(AdminHandler { transfers: Some(hubbub_admin::transfer::Transfers::new(transfers)), ..handler })
 }
 
 /// Opens a handler for admin commands on offline data: a full node without listeners.

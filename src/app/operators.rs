@@ -6,29 +6,29 @@ use std::sync::Arc;
 use ::cluster::Member;
 use actors::Node;
 use anyhow::Context;
+use hubbub_admin::ExecuteCommand;
+use hubbub_admin::observe::{self, Observer};
+use hubbub_config::Config;
+use hubbub_telemetry::health::Health;
 
 use super::address::bind;
-use crate::admin::observe::{self, Observer};
-use crate::admin::{self, ExecuteCommand};
-use crate::config::Config;
-use crate::telemetry::health::Health;
 
 /// The port opens first, so that operators can see why a node is not ready. `observer` is set once the node is serving.
 pub async fn open_port(config: &Config, health: &Health, observer: &observe::ObserverCell) -> anyhow::Result<SocketAddr> {
-    let metrics = admin::metrics::install()?;
-    features::task::spawn(admin::metrics::upkeep(metrics.clone()));
-    features::task::spawn(admin::metrics::measure_runtime_lag());
+    let metrics = hubbub_admin::metrics::install()?;
+    features::task::spawn(hubbub_admin::metrics::upkeep(metrics.clone()));
+    features::task::spawn(hubbub_admin::metrics::measure_runtime_lag());
     let listener = bind(config.listen.admin, "listen.admin").await?;
     let address = listener.local_addr()?;
-    let port = admin::port::router(admin::port::Port { health: health.clone(), metrics, observer: Some(observer.clone()) });
+    let port = hubbub_admin::port::router(hubbub_admin::port::Port { health: health.clone(), metrics, observer: Some(observer.clone()) });
     features::task::spawn(async move { axum::serve(listener, port).await });
     Ok(address)
 }
 
 /// Serves this node's metrics to other nodes, and exports its traces.
 pub fn observe(config: &Config, node: &Node, member: &Arc<Member>) -> anyhow::Result<Observer> {
-    let metrics = admin::metrics::install()?;
-    node.on_metrics(move |names| admin::metrics::current_values(&metrics, names));
+    let metrics = hubbub_admin::metrics::install()?;
+    node.on_metrics(move |names| hubbub_admin::metrics::current_values(&metrics, names));
     if let Some(collector) = config.trace.collector()? {
         features::task::spawn(observe::export(node.clone(), collector));
     }
@@ -37,7 +37,7 @@ pub fn observe(config: &Config, node: &Node, member: &Arc<Member>) -> anyhow::Re
 
 /// Serves admin commands from the CLI for as long as the node runs.
 pub fn serve_commands(config: &Config, handler: impl ExecuteCommand) -> anyhow::Result<()> {
-    let commands = admin::socket::bind(&config.node.data_dir).context("cannot create the admin socket")?;
-    features::task::spawn(admin::socket::serve(commands, handler));
+    let commands = hubbub_admin::socket::bind(&config.node.data_dir).context("cannot create the admin socket")?;
+    features::task::spawn(hubbub_admin::socket::serve(commands, handler));
     Ok(())
 }

@@ -8,16 +8,14 @@ use axum::Router;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::{StatusCode, header};
 use axum::routing::get;
+use features::engagement::ActiveUserTracker;
 use features::tenants::Directory;
-use hubbub_http::{Services, WorkLimits};
+use hubbub_auth::Auth;
+use hubbub_config::Config;
+use hubbub_edge::{IoWorkers, Secure, TrustedProxies};
+use hubbub_http::{Http, Peer, Services, WorkLimits};
+use hubbub_telemetry::health::{Health, Report};
 use schema::rest::DirectoryScope;
-
-use crate::app::active::ActiveUserTracker;
-use crate::auth::Auth;
-use crate::config::Config;
-use crate::edge::{IoWorkers, Secure, TrustedProxies};
-use crate::http::{self, Http, Peer};
-use crate::telemetry::health::{Health, Report};
 
 pub fn trusted_proxies(config: &Config) -> TrustedProxies {
     TrustedProxies { networks: config.edge.trusted_proxies.clone(), address_header: config.edge.client_address_header.clone() }
@@ -35,7 +33,7 @@ pub fn router(
     let active = active.clone();
     let counted = workers.clone();
     let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.record([user])));
-    let settings = http::Config {
+    let settings = hubbub_http::Config {
         origins: config.edge.origins.clone(),
         nodes: config.edge.nodes.clone(),
         trusted_proxies: trusted_proxies(config),

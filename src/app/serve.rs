@@ -4,15 +4,15 @@ use std::io::{IsTerminal, Write};
 use std::time::Duration;
 
 use actors::worker_queue::Drain;
+use hubbub_config::Config;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::Running;
 use super::setup_link::local_url;
 use super::start::start;
-use crate::app::cluster::placement;
-use crate::app::cluster::scale::StatefulSet;
 use crate::app::systemd;
-use crate::config::{Config};
+use crate::control::cluster::placement;
+use crate::control::cluster::scale::StatefulSet;
 
 /// Extra time after the drain window for requests in flight.
 const DRAIN_GRACE_MS: u64 = 1_000;

@@ -7,15 +7,15 @@ use std::time::Duration;
 use features::outbound::{Outbound, certificate_advice, redact, shorten_s3_error};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
+use hubbub_auth::issuer::{JwtIssuers, OidcProviders};
+use hubbub_backup::Location;
+use hubbub_config::{Backend, Config};
+use hubbub_telemetry::logs::probe_dsn;
 use schema::InstallationId;
 use store::ephemeral::{FallbackEphemeral, Memory, Redis};
 
-use super::data;
 use super::wiring::{notify, search};
-use crate::auth::issuer::{JwtIssuers, OidcProviders};
-use crate::backup::{self, Location};
-use crate::config::{self, Backend, Config};
-use crate::telemetry::logs::probe_dsn;
+use crate::storage::backend;
 
 const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -65,7 +65,7 @@ impl<'a> ServiceChecks<'a> {
             Backend::Embedded => {}
             Backend::Remote => {
                 let check = async {
-                    let remote = data::open_remote(&config.store).await.map_err(|error| format!("{error:#}"))?;
+                    let remote = backend::open_remote(&config.store).await.map_err(|error| format!("{error:#}"))?;
                     store_outcome(store::scratch::check(&remote).await)
                 };
                 self.add_with_warning("store", "store.address and store.secret_file", check.boxed());
@@ -95,19 +95,19 @@ impl<'a> ServiceChecks<'a> {
     fn add_buckets(&mut self, config: &'a Config, backups: Option<Location>) {
         let has_bucket = !config.files.s3_bucket.is_empty();
         if has_bucket || !config.files.dir.as_os_str().is_empty() {
-            let check = async { storage_outcome(backup::check::files(config).await, &config.files.s3_secret) };
+            let check = async { storage_outcome(hubbub_backup::check::files(config).await, &config.files.s3_secret) };
             self.add_with_warning("files", if has_bucket { "the files.s3_* settings" } else { "files.dir" }, check.boxed());
         } else if config.store.backend == Backend::Embedded
-            && let Err(error) = backup::check::directory_is_writable(config)
+            && let Err(error) = hubbub_backup::check::directory_is_writable(config)
         {
             // The data directory is no service, so it is listed only if it fails.
             self.add("files", "node.data_dir", std::future::ready(Err(format!("{error:#}"))));
         }
-        if backups.is_some() || config.backup != config::Backup::default() {
+        if backups.is_some() || config.backup != hubbub_config::Backup::default() {
             let check = async move {
                 let result = match &backups {
-                    Some(location) => backup::check::bucket(config, location).await,
-                    None => backup::check::service(config).await,
+                    Some(location) => hubbub_backup::check::bucket(config, location).await,
+                    None => hubbub_backup::check::service(config).await,
                 };
                 storage_outcome(result, &config.backup_service().s3_secret)
             };

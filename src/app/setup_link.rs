@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::auth::{Auth, SETUP_CODE_MS};
-use crate::config::Config;
-use crate::telemetry::logs::SETUP_LINK_TARGET;
+use hubbub_auth::{Auth, SETUP_CODE_MS};
+use hubbub_config::Config;
+use hubbub_telemetry::logs::SETUP_LINK_TARGET;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 

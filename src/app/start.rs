@@ -6,37 +6,38 @@ use ::cluster::link::LinkHandler;
 use actors::Node;
 use actors::routing::Peers;
 use actors::worker_queue::WorkerQueue;
-use features::engagement::Engagement;
+use features::engagement::{ActiveUserTracker, Engagement};
 use features::moderation::Moderation;
 use features::transfer::Transfers;
 use futures_util::FutureExt;
-use hubbub_edge::ConnectionBudget;
+use hubbub_admin::AdminHandler;
+use hubbub_admin::canary::Canary;
+use hubbub_admin::cluster::{ClusterHandle, record_history};
+use hubbub_admin::observe::{ClusterView, ObserverCell, Reporter};
+use hubbub_admin::plan::UsageSampler;
+use hubbub_auth::Auth;
+use hubbub_config::{Backend, Config};
 use hubbub_edge::fallback::Fallback;
+use hubbub_edge::{ConnectionBudget, IoWorkers, Listener};
 use hubbub_http::Services;
+use hubbub_telemetry::health::Health;
+use hubbub_telemetry::logs;
 use rustix::process::{Resource, getrlimit};
 use store::ephemeral::Cache;
 use store::{Ephemeral, Records};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
-use super::active::ActiveUserTracker;
 use super::address::{listen, reserve};
-use super::cluster::balance::Balancing;
-use super::cluster::{ClusterHandle, Invites, clock, exclusions, fitness, placement};
 use super::configured::{self, certificates, limit_calls, origins, standalone_reason, worker_count};
-use super::data::{self, Opened};
-use super::memory::{Memory, limit_bytes};
 use super::wiring::{self, Wiring};
-use super::{Running, binding, cluster, dispatch, feature_level, operators, router, setup_link, usage};
-use crate::admin::canary::Canary;
-use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
-use crate::admin::plan::UsageSampler;
-use crate::admin::{self, AdminHandler};
-use crate::auth::Auth;
-use crate::config::{Backend, Config};
-use crate::edge::{IoWorkers, Listener};
-use crate::telemetry::health::Health;
-use crate::telemetry::logs;
+use super::{Running, operators, router, setup_link, usage};
+use crate::control::cluster::balance::Balancing;
+use crate::control::cluster::{self, Invites, clock, exclusions, fitness, placement};
+use crate::control::memory::Memory;
+use crate::dispatch;
+use crate::storage::data::{self, Opened};
+use crate::storage::{binding, feature_level, location};
 
 /// The state shared by the steps that follow joining the cluster.
 struct Startup<'a> {
@@ -127,7 +128,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
 /// Raises the limit on open files, so it must run before the store is opened.
 fn connection_budget(config: &Config) -> ConnectionBudget {
     let files_max = rlimit::increase_nofile_limit(u64::MAX).unwrap_or_else(|_| getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
-    let memory_bytes = (limit_bytes(&config.limits) / 100).saturating_mul(config.limits.memory_soft_percent.into());
+    let memory_bytes = (config.limits.memory_limit_bytes() / 100).saturating_mul(config.limits.memory_soft_percent.into());
     let budget = ConnectionBudget::new(files_max, memory_bytes);
     tracing::info!(files_max, websockets_max = budget.sockets_max, "connection budget");
     metrics::gauge!(description: "WebSockets that the limits on open files and memory allow.", "hubbub_edge_connections_max")
@@ -170,7 +171,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     member.membership().quiet_links().set_recovery(recovery.clone());
     fitness::connect(member.membership(), health, recovery);
     let handle = ClusterHandle { member, standalone_reason: standalone, history: Arc::default() };
-    features::task::spawn(cluster::record_history(handle.member.clone(), handle.history.clone()));
+    features::task::spawn(record_history(handle.member.clone(), handle.history.clone()));
     Ok(handle)
 }
 
@@ -236,7 +237,7 @@ impl Startup<'_> {
             personal_data: Vec::new(),
             room_data: Vec::new(),
         };
-        let reporter = Reporter::new(admin::metrics::install()?, self.health.clone());
+        let reporter = Reporter::new(hubbub_admin::metrics::install()?, self.health.clone());
         let core = wiring::Core {
             node: actors.node.clone(),
             records: self.records.clone(),
@@ -248,8 +249,8 @@ impl Startup<'_> {
         let (services, auth) = wiring::start(&mut cx, core).await?;
         actors.node.set_rpc_handlers_pending(false);
         cx.tasks.spawn(reporter.run().boxed());
-        cx.tasks.spawn(crate::backup::status::publish(self.records.clone()).boxed());
-        features::task::spawn(actors.active.clone().run(actors.node.clone()));
+        cx.tasks.spawn(hubbub_backup::status::publish(self.records.clone()).boxed());
+        features::task::spawn(actors.active.clone().run(cx.host.clone()));
         Ok((cx.tasks, services, auth))
     }
 
@@ -258,7 +259,8 @@ impl Startup<'_> {
         let config = self.config;
         let observer = operators::observe(config, node, &self.cluster.member)?;
         let _ = port_observer.set(observer.clone());
-        let sampler = UsageSampler::new(admin::metrics::install()?, limit_bytes(&config.limits), data::embedded_store_dir(config));
+        let sampler =
+            UsageSampler::new(hubbub_admin::metrics::install()?, config.limits.memory_limit_bytes(), location::embedded_store_dir(config));
         features::task::spawn(sampler.clone().run());
         let handler = AdminHandler {
             auth: auth.clone(),
@@ -267,7 +269,7 @@ impl Startup<'_> {
             cluster: Some(self.cluster.clone()),
             observer,
             watch: Some(sampler),
-            transfers: Some(admin::transfer::Transfers::new(transfers)),
+            transfers: Some(hubbub_admin::transfer::Transfers::new(transfers)),
             slots: self.store.slots,
         };
         operators::serve_commands(config, self.store.maintenance(config, self.health.clone())(handler))

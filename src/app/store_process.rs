@@ -10,19 +10,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
+use hubbub_admin::handler::set_log_level;
+use hubbub_admin::maintenance::Maintenance;
+use hubbub_admin::{AdminCommand, AdminResponse, ExecuteCommand, Refused};
+use hubbub_backup::Backups;
+use hubbub_config::Config;
+use hubbub_edge::Certificates;
+use hubbub_telemetry::health::Health;
 use schema::ErrorCode;
 use store::remote::{Acceptor, Secret, Server, ServerConfig, is_loopback};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::admin::handler::set_log_level;
-use crate::admin::maintenance::Maintenance;
-use crate::admin::{self, AdminCommand, AdminResponse, ExecuteCommand, Refused};
 use crate::app::bind;
-use crate::app::data;
-use crate::backup::Backups;
-use crate::config::Config;
-use crate::edge::Certificates;
-use crate::telemetry::health::Health;
+use crate::storage::{backend, data, location};
 
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -37,12 +37,12 @@ pub struct Options {
 
 /// Runs until SIGTERM or Ctrl-C.
 pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
-    crate::config::trial::refuse_sharing(&options.data_dir)?;
+    hubbub_config::trial::refuse_sharing(&options.data_dir)?;
     rlimit::increase_nofile_limit(u64::MAX).ok();
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     // The recorder must be installed before the certificate and the store create their metrics.
-    let metrics = admin::metrics::install()?;
+    let metrics = hubbub_admin::metrics::install()?;
     let acceptor = match &options.tls {
         Some((chain, key)) => {
             let loaded = Certificates::load_for_store(chain.clone(), key.clone());
@@ -54,18 +54,18 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
         None => bail!("{} is reachable from other machines; pass --tls-cert and --tls-key, or listen on 127.0.0.1", options.listen),
     };
     let health = Health::default();
-    features::task::spawn(admin::metrics::upkeep(metrics.clone()));
-    features::task::spawn(admin::metrics::measure_runtime_lag());
+    features::task::spawn(hubbub_admin::metrics::upkeep(metrics.clone()));
+    features::task::spawn(hubbub_admin::metrics::measure_runtime_lag());
     let mut admin_address = None;
     if let Some(address) = options.admin {
         let listener = bind(address, "--admin").await?;
         admin_address = Some(listener.local_addr()?);
-        let port = admin::port::router(admin::port::Port { health: health.clone(), metrics, observer: None });
+        let port = hubbub_admin::port::router(hubbub_admin::port::Port { health: health.clone(), metrics, observer: None });
         features::task::spawn(async move { axum::serve(listener, port).await });
     }
     let listener = bind(options.listen, "--listen").await?;
-    store::remote::check_before_opening(&data::store_dir(&options.data_dir), &listener, &acceptor).await?;
-    let store = data::open_embedded(config, &options.data_dir).await?;
+    store::remote::check_before_opening(&location::store_dir(&options.data_dir), &listener, &acceptor).await?;
+    let store = backend::open_embedded(config, &options.data_dir).await?;
     store::remote::check_after_opening(&*store, &listener, &acceptor).await?;
     store.schedule_scrubs(Duration::from_secs(config.store.scrub_interval_s))?;
     let secret = match &options.secret_file {
@@ -74,12 +74,12 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     };
     let check = data::watch_disk(&store, &health);
     health.ready_while("store", check);
-    let socket = admin::socket::bind(&options.data_dir).context("cannot create the admin socket")?;
+    let socket = hubbub_admin::socket::bind(&options.data_dir).context("cannot create the admin socket")?;
     let backups = Backups::of_store_process(data::backup_of(&store), Some(store.clone()), config, &options.data_dir);
     let keeper = backups.ledger_keeper().expect("the backups have the store's records");
     let ledger_task = features::task::spawn(keeper.clone().follow(store.erasure_notices()));
     let handler = Maintenance { handler: StoreAdminHandler, backups, health: health.clone(), files: None };
-    let admin_task = features::task::spawn(admin::socket::serve(socket, handler));
+    let admin_task = features::task::spawn(hubbub_admin::socket::serve(socket, handler));
     let server = Server::start(listener, store.clone(), ServerConfig { acceptor, ..ServerConfig::new(secret) })?;
     health.serving();
     super::systemd::notify_ready();

@@ -4,9 +4,9 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use actors::Node;
+use hubbub_edge::{IoWorkers, Listener};
 
-use crate::app::memory::{Measures, Memory};
-use crate::edge::{IoWorkers, Listener};
+use crate::control::memory::{Measures, Memory};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -8,14 +8,14 @@ use std::io::{BufRead, BufReader, IsTerminal, Read, Write};
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
+use hubbub_admin::command::{ENSURE_USERS_MAX, UserSpec};
+use hubbub_admin::{AdminCommand, AdminResponse};
+use hubbub_auth::check_username;
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::connection::AdminConnection;
-use crate::admin::command::{ENSURE_USERS_MAX, UserSpec};
-use crate::admin::{AdminCommand, AdminResponse};
-use crate::auth::check_username;
 
 const LINE_BYTES_MAX: u64 = 1024;
 const REPORTED_KEYS_MAX: usize = 20;

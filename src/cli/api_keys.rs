@@ -2,15 +2,15 @@
 
 use clap::Subcommand;
 use clap::builder::ArgPredicate;
+use hubbub_admin::AdminCommand;
+use hubbub_admin::api_keys::ApiKeyAdminCommand;
+use hubbub_config::Config;
+use hubbub_telemetry::{date_time, logs};
 use schema::IntegrationId;
 use schema::rest::{ApiKey, ApiScope, CreateApiKey, NewApiKey};
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::output;
-use crate::admin::AdminCommand;
-use crate::admin::api_keys::ApiKeyAdminCommand;
-use crate::config::Config;
-use crate::telemetry::{date_time, logs};
 
 #[derive(Subcommand)]
 pub enum ApiKeyCommand {

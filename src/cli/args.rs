@@ -6,11 +6,9 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use hubbub_admin::AdminCommand;
 use schema::rest::MakeInvite;
 use schema::{RoomId, RoomKind, RoomSettings};
-
-use crate::admin::AdminCommand;
-use crate::config;
 
 use super::api_keys::ApiKeyCommand;
 use super::cluster::ClusterCommand;
@@ -23,7 +21,7 @@ use super::trace::TraceCommand;
 #[command(after_help = "Commands connect to the node running on node.data_dir, or open the data directly if no node is running.")]
 pub struct Cli {
     /// Configuration file; defaults to hubbub.toml in the working directory, if present
-    #[arg(long, global = true, value_name = "FILE", env = config::FILE_VARIABLE)]
+    #[arg(long, global = true, value_name = "FILE", env = hubbub_config::FILE_VARIABLE)]
     pub config: Option<PathBuf>,
     /// Print JSON
     #[arg(long, global = true)]
@@ -397,7 +395,7 @@ pub enum ConfigCommand {
 }
 
 /// Overrides the cluster configuration with the command-line arguments.
-pub fn apply_join_args(cluster: &mut config::Cluster, join: Vec<String>, token_file: Option<PathBuf>) -> anyhow::Result<()> {
+pub fn apply_join_args(cluster: &mut hubbub_config::Cluster, join: Vec<String>, token_file: Option<PathBuf>) -> anyhow::Result<()> {
     if !join.is_empty() {
         cluster.join = join;
     }

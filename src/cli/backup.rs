@@ -9,15 +9,15 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use features::files::Defects;
+use hubbub_admin::{AdminCommand, AdminResponse, socket};
+use hubbub_backup::{Location, Report, Request, Source, require_all};
+use hubbub_config::Config;
 use indicatif::{HumanBytes, ProgressBar, ProgressFinish, ProgressStyle};
 use tokio::io::AsyncReadExt;
 use tokio::net::UnixListener;
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::output;
-use crate::admin::{AdminCommand, AdminResponse, socket};
-use crate::backup::{Location, Report, Request, Source, require_all};
-use crate::config::Config;
 
 #[derive(Args)]
 #[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]

@@ -2,16 +2,16 @@
 
 use anyhow::{Context, bail, ensure};
 use clap::Subcommand;
+use hubbub_admin::client;
+use hubbub_config::{Backend, Config};
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 use store::cql::Relocation;
 use store::identity::StoreIdentity;
 
 use super::output;
-use crate::admin::client;
-use crate::app::binding::{self, claim, cluster_name, embedded, folder};
-use crate::app::data;
-use crate::config::{Backend, Config};
+use crate::storage::binding::{self, claim, cluster_name, embedded, folder};
+use crate::storage::{backend, data, location};
 
 #[derive(Subcommand)]
 pub enum BindingCommand {
@@ -45,8 +45,8 @@ pub async fn run(command: BindingCommand, config: &Config, json: bool) -> anyhow
 
 async fn release(config: &Config, force: bool) -> anyhow::Result<(Value, String)> {
     ensure!(config.store.backend != Backend::Embedded, "only a shared store has a cluster; run the command with a node's configuration");
-    let location = data::describe_location(config);
-    let records = data::open_records(config).await?;
+    let location = location::describe_location(config);
+    let records = backend::open_records(config).await?;
     let found = binding::read_identity(records.clone(), config).await?;
     let (identity, expect) = found.with_context(|| format!("{location} holds no data; check the store settings"))?;
     binding::ensure_complete(Some(&identity), &location)?;
@@ -63,7 +63,7 @@ fn forget(config: &Config) -> anyhow::Result<(Value, String)> {
     let data_dir = &config.node.data_dir;
     ensure!(data_dir.is_dir(), "{} does not exist; set node.data_dir (HUBBUB_NODE_DATA_DIR)", client::display_path(data_dir));
     let _lock = data::lock_data_dir(data_dir).context("stop the node first")?;
-    let directory = crate::app::cluster::folder(data_dir);
+    let directory = location::cluster_dir(data_dir);
     let had_offline_write = folder::forget_offline_write(data_dir)?;
     let has_embedded_store = embedded::forget(data_dir)?;
     let Some(own) = folder::affiliation(&directory)? else {

@@ -4,16 +4,16 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 use features::files::EncryptionReport;
+use hubbub_admin::command::AddedCommand;
+use hubbub_admin::maintenance::PlainFiles;
+use hubbub_admin::{AdminCommand, AdminResponse, client};
+use hubbub_backup::storage::{DIRECTORY, open_directory};
 use serde_json::json;
 
 use super::backup::{list, spinner};
 use super::connection::AdminConnection;
 use super::invitations::execute;
 use super::output;
-use crate::admin::command::AddedCommand;
-use crate::admin::maintenance::PlainFiles;
-use crate::admin::{AdminCommand, AdminResponse, client};
-use crate::backup::storage::{DIRECTORY, open_directory};
 
 const DEFECTS: &str =
     "files are missing or damaged; check the storage or copy them from a backup, or add --allow-missing to accept the storage as it is";

@@ -3,12 +3,14 @@
 use std::path::Path;
 
 use clap::Subcommand;
+use hubbub_admin::cluster::command;
+use hubbub_admin::{AdminCommand, client};
+use hubbub_config::Config;
 use rustix::process::{Pid, getpid, test_kill_process};
 
 use super::output;
-use crate::admin::{AdminCommand, client};
-use crate::app::cluster::{self, command};
-use crate::config::Config;
+use crate::control::cluster;
+use crate::storage::location;
 
 #[derive(Subcommand)]
 pub enum ClusterCommand {
@@ -62,7 +64,7 @@ pub async fn run(command: ClusterCommand, config: &Config, json: bool) -> anyhow
     let cluster_command = match command {
         ClusterCommand::Init { slots } => {
             cluster::init(config, slots)?;
-            let folder = cluster::folder(data_dir);
+            let folder = location::cluster_dir(data_dir);
             output::print(&match json {
                 true => format!("{}\n", serde_json::json!({ "folder": folder })),
                 false => format!(

@@ -2,13 +2,13 @@
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use hubbub_backup::Location;
+use hubbub_config::{Config, Loaded};
 use serde_json::{Value, json};
 
 use super::args::ConfigCommand;
 use super::output;
 use crate::app::service_checks::ServiceChecks;
-use crate::backup::Location;
-use crate::config::{Config, Loaded};
 
 pub async fn run(command: &ConfigCommand, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
     for warning in &loaded.warnings {

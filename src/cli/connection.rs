@@ -7,15 +7,16 @@ use anyhow::{Context, anyhow};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
+use hubbub_admin::api_keys::ApiKeyAdminCommand;
+use hubbub_admin::command::AddedCommand;
+use hubbub_admin::maintenance::Maintenance;
+use hubbub_admin::transfer::TransferCommand;
+use hubbub_admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
+use hubbub_config::{Backend, Config};
 use schema::future::boxed;
 
-use crate::admin::api_keys::ApiKeyAdminCommand;
-use crate::admin::command::AddedCommand;
-use crate::admin::maintenance::Maintenance;
-use crate::admin::transfer::TransferCommand;
-use crate::admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
-use crate::app::{self, binding, cluster, data};
-use crate::config::{Backend, Config};
+use crate::app;
+use crate::storage::{binding, location};
 
 /// What a command does if the data directory holds no installation.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,15 +58,15 @@ impl AdminConnection {
             None if config.store.backend != Backend::Embedded => anyhow::bail!(
                 "no node is running on {} and the data is in {}; start a node and retry",
                 client::display_path(data_dir),
-                data::describe_location(config)
+                location::describe_location(config)
             ),
             // The node belongs to a cluster, but it has not joined yet or this command uses a different configuration.
-            None if !data::store_dir(data_dir).exists() && cluster::folder(data_dir).exists() => anyhow::bail!(
+            None if !location::store_dir(data_dir).exists() && location::cluster_dir(data_dir).exists() => anyhow::bail!(
                 "the node on {} uses an external store and is not responding; start it or wait until it has joined the cluster, \
                  then retry",
                 client::display_path(data_dir)
             ),
-            None if policy == DataPolicy::MustExist && !data::store_dir(data_dir).exists() => anyhow::bail!(
+            None if policy == DataPolicy::MustExist && !location::store_dir(data_dir).exists() => anyhow::bail!(
                 "there is no data in {}; set node.data_dir (HUBBUB_NODE_DATA_DIR), or create a new installation with `hubbub user add`",
                 client::display_path(data_dir)
             ),
@@ -76,7 +77,7 @@ impl AdminConnection {
                         client::display_path(data_dir)
                     )
                 };
-                let is_new = !data::store_dir(data_dir).exists();
+                let is_new = !location::store_dir(data_dir).exists();
                 let handler = app::offline_maintenance(config, has_transfers).boxed().await.with_context(starting)?;
                 if is_new {
                     eprintln!(

@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use hubbub_admin::client;
+use hubbub_config::{Backend, Config};
 use indicatif::{ProgressBar, ProgressStyle};
 use schema::record::{Key, Table};
 use store::copy::{Sums, compare, completion, copy};
@@ -15,9 +17,8 @@ use store::{Embedded, Records};
 
 use super::copy_keyring::SavedKeyring;
 use super::{check_files, output};
-use crate::admin::client;
-use crate::app::{self, data};
-use crate::config::{Backend, Config};
+use crate::app;
+use crate::storage::{backend, binding, data, file_transfer, location};
 
 const INCOMPLETE: &str = "the copy is incomplete; run the same command again to resume";
 
@@ -38,7 +39,7 @@ pub struct CopyArgs {
 }
 
 pub async fn run(CopyArgs { from, to, into, allow_missing }: CopyArgs, config: &Config, json: bool) -> anyhow::Result<()> {
-    crate::config::trial::refuse_sharing(&config.node.data_dir)?;
+    hubbub_config::trial::refuse_sharing(&config.node.data_dir)?;
     ensure!(from == Backend::Embedded, "only the embedded store can be the source; use --from embedded");
     ensure!((to == Backend::Embedded) == into.is_some(), "name the destination with --to cql, --to remote, or --to embedded --into DIR");
     ensure!(to == config.store.backend, "configure the destination first: set store.backend and its connection settings");
@@ -53,7 +54,7 @@ pub async fn run(CopyArgs { from, to, into, allow_missing }: CopyArgs, config: &
     let copied = transfer(config, &target, !allow_missing).await?;
     report(&copied, json);
     if copied.encrypts {
-        eprintln!("hubbub: {} is not encrypted; delete it once you have checked the copy", data::store_dir(data_dir).display());
+        eprintln!("hubbub: {} is not encrypted; delete it once you have checked the copy", location::store_dir(data_dir).display());
         check_files::warn_of_old_directory(data_dir).await;
     }
     Ok(())
@@ -72,9 +73,9 @@ pub struct Copied {
 pub async fn transfer(config: &Config, target: &Config, requires_files: bool) -> anyhow::Result<Copied> {
     let data_dir = &config.node.data_dir;
     let shown = client::display_path(data_dir);
-    ensure!(data::store_dir(data_dir).exists(), "there is no data in {shown}; set node.data_dir to the source directory");
+    ensure!(location::store_dir(data_dir).exists(), "there is no data in {shown}; set node.data_dir to the source directory");
     let has_key = target.encryption.master_key()?.is_some();
-    let records = data::open_records(target).await?;
+    let records = backend::open_records(target).await?;
     // `begin` refuses a used destination, unless it is this very copy.
     completion::reserve(&*records).await?;
     let (source, source_keys) = open_flushed_source(config).await?;
@@ -94,16 +95,16 @@ pub async fn transfer(config: &Config, target: &Config, requires_files: bool) ->
     // The checks come first, because files that are encrypted in place are lost to the source.
     let source_records = with_keys(source.clone(), source_keys);
     if requires_files {
-        app::file_transfer::ensure_present(&*source_records, data_dir, target).await?;
+        file_transfer::ensure_present(&*source_records, data_dir, target).await?;
     }
     if target_key.is_some() {
-        app::file_transfer::ensure_encryptable(&*source_records, target).await?;
+        file_transfer::ensure_encryptable(&*source_records, target).await?;
     }
     if encrypts {
         saved_keyring.save(&*records).await?;
     }
-    app::file_transfer::copy(data_dir, source_key, target, target_key).await?;
-    app::binding::record_source(&*source, data_dir).await?;
+    file_transfer::copy(data_dir, source_key, target, target_key).await?;
+    binding::record_source(&*source, data_dir).await?;
     completion::finish(&*records).await.context(INCOMPLETE)?;
     checkpoint.remove();
     if encrypts {

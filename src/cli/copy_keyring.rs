@@ -10,13 +10,13 @@ use std::sync::Arc;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
+use hubbub_config::Config;
 use schema::record::Keyring;
 use store::encryption::Keys;
 use store::{Expect, Records, retry_unknown};
 use tempfile::NamedTempFile;
 
-use crate::app::data;
-use crate::config::Config;
+use crate::storage::backend;
 
 pub struct SavedKeyring {
     file: PathBuf,
@@ -29,9 +29,9 @@ impl SavedKeyring {
 
     /// Returns the destination's keys. A destination without a keyring gets the saved one, or else a new one.
     pub async fn unlock(&self, destination: &dyn Records, config: &Config) -> anyhow::Result<Option<Arc<Keys>>> {
-        let Some(saved) = self.read()? else { return data::unlock(destination, config).await.context("cannot use the destination") };
+        let Some(saved) = self.read()? else { return backend::unlock(destination, config).await.context("cannot use the destination") };
         retry_unknown(|| destination.put(Keyring::key_of(), saved.clone(), Expect::Absent)).await?;
-        let keys = data::unlock(destination, config).await;
+        let keys = backend::unlock(destination, config).await;
         keys.with_context(|| format!("cannot continue with the keyring of an unfinished copy, {}", self.file.display()))
     }
 

@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use clap::Subcommand;
+use hubbub_admin::AdminCommand;
+use hubbub_admin::command::AddedCommand;
+use hubbub_config::{Encryption, Loaded};
 use serde_json::json;
 use store::encryption::keyring::{Fingerprints, MasterKey};
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::invitations::execute;
 use super::output;
-use crate::admin::AdminCommand;
-use crate::admin::command::AddedCommand;
-use crate::config::{Encryption, Loaded};
 
 #[derive(Subcommand)]
 pub enum EncryptionCommand {

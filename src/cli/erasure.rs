@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use features::privacy::LedgerEntry;
+use hubbub_admin::{AdminCommand, AdminResponse};
+use hubbub_backup::LedgerKeeper;
+use hubbub_config::Config;
 use indicatif::ProgressBar;
 use schema::rest::ErasureReceipt;
 
 use super::connection::AdminConnection;
 use super::output;
-use crate::admin::{AdminCommand, AdminResponse};
-use crate::backup::LedgerKeeper;
-use crate::config::Config;
 
 const POLL: Duration = Duration::from_millis(250);
 

@@ -4,13 +4,13 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
+use hubbub_admin::transfer::TransferCommand;
+use hubbub_admin::{AdminCommand, AdminResponse};
 use indicatif::{ProgressBar, ProgressStyle};
 use schema::RoomId;
 
 use super::connection::AdminConnection;
 use super::output;
-use crate::admin::transfer::TransferCommand;
-use crate::admin::{AdminCommand, AdminResponse};
 
 /// The file appears only once it is complete.
 pub async fn archive(connection: &AdminConnection, room: RoomId, path: &Path, json: bool) -> anyhow::Result<()> {

@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use features::transfer::{Options, Report};
+use hubbub_admin::client;
+use hubbub_admin::transfer::TransferCommand;
+use hubbub_config::Config;
 use indicatif::{ProgressBar, ProgressStyle};
 use schema::ErrorCode;
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::import_actions::Actions;
 use super::output;
-use crate::admin::client;
-use crate::admin::transfer::TransferCommand;
-use crate::config::Config;
 
 /// A summary names this many unread fields. Real exports have dozens, which would hide everything else.
 const FIELDS_LISTED_MAX: usize = 5;

@@ -1,6 +1,8 @@
 //! `hubbub import` without a file: lists or cancels running imports, or invites the imported authors.
 
 use clap::{ArgGroup, Args, ValueEnum};
+use hubbub_admin::transfer::TransferCommand;
+use hubbub_config::Config;
 use schema::RoomId;
 use schema::rest::{InviteAuthors, RunningImport, RunningImports};
 use serde::de::DeserializeOwned;
@@ -8,8 +10,6 @@ use uuid::Uuid;
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::{invitations, output};
-use crate::admin::transfer::TransferCommand;
-use crate::config::Config;
 
 #[derive(Args)]
 #[command(group(ArgGroup::new("action").conflicts_with_all(["room", "workspace", "new_workspace", "owner", "map", "dry_run", "fetch_files", "private", "public", "skip_bad"])))]

@@ -6,15 +6,15 @@ use anyhow::{bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use features::notify::ClaimDelivery;
+use hubbub_admin::AdminResponse;
+use hubbub_admin::command::AddedCommand;
+use hubbub_admin::transfer::{Chunk, TransferCommand};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use schema::rest::{AuthorInvitation, AuthorInvitations, InviteAuthors};
 use serde::de::DeserializeOwned;
 
 use super::connection::AdminConnection;
 use super::{import_actions, output};
-use crate::admin::AdminResponse;
-use crate::admin::command::AddedCommand;
-use crate::admin::transfer::{Chunk, TransferCommand};
 
 const AUTHORS_PER_POLL: usize = 200;
 /// For each `AUTHORS_PER_POLL` authors who are waiting.

@@ -40,13 +40,12 @@ mod trace;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
+use hubbub_admin::client;
+use hubbub_admin::{AdminCommand, Refused};
+use hubbub_config::Loaded;
+use hubbub_telemetry::logs;
 
-use crate::admin::client;
-use crate::admin::{AdminCommand, Refused};
 use crate::app::store_process::{self, Options};
-use crate::config::{self, Loaded};
-use crate::telemetry::logs;
-
 use args::{Cli, Command, RoomCommand, StoreCommand, UserCommand};
 use connection::{AdminConnection, DataPolicy};
 
@@ -93,7 +92,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
     }
     // Many commands open a store, which can need more files than a shell allows by default.
     rlimit::increase_nofile_limit(u64::MAX).ok();
-    let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
+    let mut loaded = hubbub_config::load(cli.config.as_deref(), std::env::vars())?;
     // A restore decides for itself, and reads the live erasure ledger also when it repeats a trial.
     if !matches!(cli.command, Command::Restore(_)) {
         loaded.config = loaded.config.effective();

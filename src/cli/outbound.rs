@@ -1,11 +1,11 @@
 //! `hubbub outbound`: ends the pause of `hubbub restore --pause-outbound`.
 
 use clap::Subcommand;
+use hubbub_admin::command::AddedCommand;
+use hubbub_config::Loaded;
 
 use super::connection::DataPolicy;
 use super::output;
-use crate::admin::command::AddedCommand;
-use crate::config::Loaded;
 
 #[derive(Subcommand)]
 pub enum OutboundCommand {

@@ -2,9 +2,9 @@
 
 use std::io::Write;
 
-use crate::admin::AdminResponse;
-use crate::admin::command::{RoomEntry, UserEntry};
-use crate::telemetry::date_time;
+use hubbub_admin::AdminResponse;
+use hubbub_admin::command::{RoomEntry, UserEntry};
+use hubbub_telemetry::date_time;
 
 pub fn print_response(response: &AdminResponse, generated_password: Option<&str>, json: bool) {
     print(&if json { as_json(response, generated_password) } else { as_text(response, generated_password) });

@@ -1,14 +1,14 @@
-//! `hubbub plan`: gives `crate::admin::plan` a workload from the arguments, and measurements from the local node or load test reports.
+//! `hubbub plan`: gives `hubbub_admin::plan` a workload from the arguments, and measurements from the local node or load test reports.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
+use hubbub_admin::plan::{self, Machine, Measurements, NodeLimits, PlanRequest};
+use hubbub_admin::{AdminCommand, AdminResponse, client};
+use hubbub_config::{Backend, Config};
 
 use super::output;
-use crate::admin::plan::{self, Machine, Measurements, NodeLimits, PlanRequest};
-use crate::admin::{AdminCommand, AdminResponse, client};
-use crate::config::{Backend, Config};
 
 #[derive(Args)]
 pub struct PlanArgs {

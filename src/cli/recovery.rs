@@ -1,14 +1,14 @@
 //! `hubbub user password` and `hubbub user disable`, which also show or revoke the API keys that the user created.
 
 use anyhow::{Context, bail};
+use hubbub_admin::api_keys::ApiKeyAdminCommand;
+use hubbub_admin::command::AddedCommand;
+use hubbub_admin::{AdminCommand, AdminResponse};
+use hubbub_config::Loaded;
 
 use super::args::{self, UserCommand};
 use super::connection::{AdminConnection, DataPolicy};
 use super::{api_keys, output, secret};
-use crate::admin::api_keys::ApiKeyAdminCommand;
-use crate::admin::command::AddedCommand;
-use crate::admin::{AdminCommand, AdminResponse};
-use crate::config::Loaded;
 
 pub async fn run(command: UserCommand, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
     let (UserCommand::Password { name, revoke_api_keys, .. } | UserCommand::Disable { name, revoke_api_keys }) = &command else {

@@ -7,6 +7,9 @@ use std::time::{Duration, Instant};
 use actors::node::{RepairRequest, RepairStatus};
 use actors::recovery::{RepairReport, ResumeOptions, ResumeWork, Resumed, Resumption};
 use anyhow::{Context, bail, ensure};
+use hubbub_admin::client;
+use hubbub_admin::command::AddedCommand;
+use hubbub_config::{Backend, Config};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use schema::RoomId;
 use serde_json::json;
@@ -20,12 +23,9 @@ use uuid::Uuid;
 
 use super::connection::AdminConnection;
 use super::{invitations, output};
-use crate::admin::client;
-use crate::admin::command::AddedCommand;
-use crate::app::binding::claim;
-use crate::app::data;
-use crate::app::file_transfer::claim_storage;
-use crate::config::{Backend, Config};
+use crate::storage::binding::claim;
+use crate::storage::file_transfer::claim_storage;
+use crate::storage::{backend, data, location};
 
 /// What a resumption cannot detect.
 const UNDETECTED: [&str; 4] = [
@@ -42,10 +42,10 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 const NEWEST_WRITES: &str = "the newest events of any room may be lost as well";
 
 pub async fn repair(config: &Config, is_dry_run: bool, json: bool) -> anyhow::Result<()> {
-    let folder = data::store_dir(&config.node.data_dir);
+    let folder = location::store_dir(&config.node.data_dir);
     let shown = client::display_path(&config.node.data_dir);
     ensure!(folder.exists(), "there is no embedded store in {shown}; set node.data_dir (HUBBUB_NODE_DATA_DIR)");
-    let settings = data::embedded_settings(config);
+    let settings = backend::embedded_settings(config);
     let master = config.encryption.master_key()?;
     let report = tokio::task::spawn_blocking(move || store::embedded::repair(&folder, &settings, master.as_ref(), is_dry_run)).await??;
     if let Some(installation) = report.installation.filter(|_| !is_dry_run) {
@@ -104,7 +104,7 @@ fn progress_bar() -> anyhow::Result<ProgressBar> {
 
 pub async fn resume(config: &Config, is_full: bool, json: bool) -> anyhow::Result<()> {
     let shown = client::display_path(&config.node.data_dir);
-    let has_store = data::embedded_store_dir(config).is_none_or(|folder| folder.exists());
+    let has_store = location::embedded_store_dir(config).is_none_or(|folder| folder.exists());
     ensure!(has_store, "there is no embedded store in {shown}; run the command with a node's configuration");
     let opened = data::open(config).await?;
     let checkpoint = config.node.data_dir.join(CHECKPOINT_FILE);
@@ -138,11 +138,7 @@ pub async fn resume(config: &Config, is_full: bool, json: bool) -> anyhow::Resul
     Ok(())
 }
 
-async fn resume_opened(
-    config: &Config,
-    opened: &data::Opened,
-    options: ResumeOptions<'_>,
-) -> anyhow::Result<(Resumed, ResumeWork)> {
+async fn resume_opened(config: &Config, opened: &data::Opened, options: ResumeOptions<'_>) -> anyhow::Result<(Resumed, ResumeWork)> {
     // The first steps halt the installation and fence every journal. An embedded store is locked instead.
     if config.store.backend != Backend::Embedded
         && let Some((identity, _)) = StoreIdentity::read(&*opened.records).await?
@@ -170,7 +166,8 @@ async fn resume_opened(
         bar.set_length(total as u64);
         bar.set_position(done as u64);
     };
-    let resumption = Resumption { journal: &*journal, records: &*opened.records, epoch, keeps_edit_history: config.privacy.edit_history, on_progress };
+    let resumption =
+        Resumption { journal: &*journal, records: &*opened.records, epoch, keeps_edit_history: config.privacy.edit_history, on_progress };
     // The replicas of a snapshot have different ages too, so a quorum can lack a row.
     match on_all_replicas(resumption.run_with(options)).await {
         Err(error @ store::Error::Unknown(_)) => {

@@ -6,6 +6,10 @@ use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use hubbub_admin::client;
+use hubbub_backup::storage::{open_storage, restore_target, used_storage};
+use hubbub_backup::{LedgerKeeper, Location, Report, Source, Staging, require_all};
+use hubbub_config::{Backend, Config, trial};
 use schema::record::FileRecord;
 use schema::{FileId, InstallationId};
 use store::copy::completion;
@@ -15,11 +19,7 @@ use uuid::Uuid;
 
 use super::restore_ledgers::{AfterRestore, Ledgers};
 use super::{copy, output};
-use crate::admin::client;
-use crate::app::{data, file_transfer};
-use crate::backup::storage::{open_storage, restore_target, used_storage};
-use crate::backup::{LedgerKeeper, Location, Report, Source, Staging, require_all};
-use crate::config::{Backend, Config, trial};
+use crate::storage::{backend, file_transfer, location};
 
 #[derive(Args)]
 pub struct RestoreArgs {
@@ -83,16 +83,16 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     let id = changes.installation;
     let rows = source.directory.clone();
     let mut is_paused = tokio::task::spawn_blocking(move || restore.finish(&rows, &changes)).await??;
-    let mut into = data::store_dir(&config.node.data_dir).display().to_string();
+    let mut into = location::store_dir(&config.node.data_dir).display().to_string();
     if let Some(shared) = &shared {
         let has_storage = report.files == 0 || open_storage(config)?.is_some();
         ensure!(has_storage, "the backup includes files; set files.s3_bucket or a shared files.dir, and restore again");
         is_paused |= shared.was_paused;
         // The backup's files are verified by now, and one without files is restored apart from its storage.
         Box::pin(copy::transfer(config, config, false)).await?;
-        into = data::describe_location(config);
+        into = location::describe_location(config);
     } else if config.store.backend == Backend::Cql {
-        eprintln!("hubbub: nothing was written to {}; to restore into it, pass --to-store", data::describe_location(config));
+        eprintln!("hubbub: nothing was written to {}; to restore into it, pass --to-store", location::describe_location(config));
     }
     super::backup::warn(&report);
     let (outbound, outbound_note) = describe_outbound(args.trial, is_paused);
@@ -119,11 +119,11 @@ struct SharedTarget {
 async fn stage(config: &mut Config) -> anyhow::Result<SharedTarget> {
     ensure!(config.store.backend != Backend::Embedded, "--to-store needs a database or a store process; set store.backend, or omit it");
     trial::refuse_sharing(&config.node.data_dir)?;
-    let records = data::open_records(config).await?;
+    let records = backend::open_records(config).await?;
     ensure!(
         completion::reserve(&*records).await?,
         "{} already holds an installation, not an unfinished restore; start its nodes, or restore into a new keyspace or store",
-        data::describe_location(config)
+        location::describe_location(config)
     );
     let was_paused = outbound_pause::is_paused(&*records).await?;
     let staging = Staging::new(&config.node.data_dir)?;
@@ -135,20 +135,20 @@ async fn stage(config: &mut Config) -> anyhow::Result<SharedTarget> {
 /// Marks the data directory's store as unfinished, and removes what an earlier attempt has written to it.
 async fn begin(config: &Config, is_trial: bool) -> anyhow::Result<Restore> {
     let data_dir = &config.node.data_dir;
-    let store_dir = data::store_dir(data_dir);
+    let store_dir = location::store_dir(data_dir);
     let shown = client::display_path(data_dir);
     let is_running = client::connect(data_dir).await.is_ok_and(|running| running.is_some());
     ensure!(!is_running, "a node is running on {shown}; stop it, or restore into another node.data_dir");
     let is_used = |path: PathBuf| std::fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some());
     // A trial copy must not take over a cluster node's identity, nor a real one the marker of a trial.
-    let is_mixed = if is_trial { is_used(crate::app::cluster::folder(data_dir)) } else { config.is_trial() };
+    let is_mixed = if is_trial { is_used(location::cluster_dir(data_dir)) } else { config.is_trial() };
     ensure!(Restore::is_possible(&store_dir) && !is_mixed, "{shown} is not empty; restore into a new node.data_dir");
     let restore = tokio::task::spawn_blocking(move || Restore::begin(&store_dir)).await??;
     if is_trial {
         File::create(trial::marker(data_dir))?.sync_all()?;
     }
-    if data::restore_marker(data_dir).exists() {
-        std::fs::remove_file(data::restore_marker(data_dir))?;
+    if location::restore_marker(data_dir).exists() {
+        std::fs::remove_file(location::restore_marker(data_dir))?;
     }
     File::open(data_dir)?.sync_all()?;
     Ok(restore)

@@ -7,10 +7,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use anyhow::{Context, bail, ensure};
 use clap::ValueEnum;
 use features::privacy::{Ledger, LedgerEntry};
+use hubbub_backup::{BackupLedger, Location, Source};
+use hubbub_config::Config;
 use schema::record::RestoredAccounts;
-
-use crate::backup::{BackupLedger, Location, Source};
-use crate::config::Config;
 
 const NO_LEDGER: &str = "no erasure ledger was found, so accounts that were deleted after this backup would come back; pass a node's \
     erasures.jsonl with --ledger, or pass --no-ledger if it is lost or no account was deleted";

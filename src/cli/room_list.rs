@@ -2,9 +2,10 @@
 
 use std::io::Write;
 
+use hubbub_admin::{AdminCommand, AdminResponse};
+
 use super::connection::AdminConnection;
 use super::output;
-use crate::admin::{AdminCommand, AdminResponse};
 
 /// The JSON form is one object, `{"rooms":[…]}`, on one line.
 pub async fn list(connection: &AdminConnection, json: bool) -> anyhow::Result<()> {

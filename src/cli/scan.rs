@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use hubbub_backup::{Location, Request};
+use hubbub_config::Config;
 use serde_json::json;
 use store::embedded::{Matches, scan_words};
 
 use super::connection::AdminConnection;
 use super::output;
-use crate::app::data;
-use crate::backup::{Location, Request};
-use crate::config::Config;
+use crate::storage::location;
 
 pub async fn scan(connection: &AdminConnection, words: &[String], config: &Config, json: bool) -> anyhow::Result<()> {
     let is_valid = |word: &String| word.len() >= 4 && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -43,9 +43,9 @@ async fn search(connection: &AdminConnection, words: &[String], config: &Config,
     if !report.missing.is_empty() {
         eprintln!("hubbub: missing or damaged files, which may not have been searched: {}", report.missing.len());
     }
-    crate::app::file_transfer::add_remaining(config, backup).await?;
+    crate::storage::file_transfer::add_remaining(config, backup).await?;
     // Whatever the backend: `hubbub store copy` leaves the old directory behind.
-    let store = Some(data::store_dir(&config.node.data_dir)).filter(|store| store.is_dir());
+    let store = Some(location::store_dir(&config.node.data_dir)).filter(|store| store.is_dir());
     let words = words.to_vec();
     let backup = backup.to_owned();
     let master = config.encryption.master_key()?;

@@ -1,10 +1,10 @@
 //! `hubbub schema`: manages the database tables. Only an operator changes the schema; a node never does.
 
 use clap::Subcommand;
+use hubbub_config::{Backend, Config};
 use store::cql;
 
 use super::output;
-use crate::config::{Backend, Config};
 
 #[derive(Subcommand)]
 pub enum SchemaCommand {
@@ -30,7 +30,7 @@ pub async fn run(command: SchemaCommand, config: &Config, json: bool) -> anyhow:
     let keyspace = &settings.keyspace;
     let (value, text) = match command {
         SchemaCommand::Migrate { replication } => {
-            crate::app::feature_level::check_migration(config).await?;
+            crate::storage::feature_level::check_migration(config).await?;
             let done = cql::migrate(&settings, replication).await?;
             let text = match done.as_slice() {
                 [] => format!("keyspace \"{keyspace}\" is up to date\n"),

@@ -3,19 +3,19 @@
 use std::time::Instant;
 
 use anyhow::ensure;
+use hubbub_admin::client;
+use hubbub_config::Config;
 
 use super::output;
-use crate::admin::client;
-use crate::app::data;
-use crate::config::Config;
+use crate::storage::{backend, location};
 
 pub async fn scrub(config: &Config, json: bool) -> anyhow::Result<()> {
     let data_dir = &config.node.data_dir;
     let shown = client::display_path(data_dir);
-    ensure!(data::store_dir(data_dir).exists(), "there is no embedded store in {shown}; set node.data_dir (HUBBUB_NODE_DATA_DIR)");
+    ensure!(location::store_dir(data_dir).exists(), "there is no embedded store in {shown}; set node.data_dir (HUBBUB_NODE_DATA_DIR)");
     ensure!(client::connect(data_dir).await?.is_none(), "a node is running on {shown}; stop it, or lower store.scrub_interval_s");
     let started = Instant::now();
-    let store = data::open_embedded(config, data_dir).await?;
+    let store = backend::open_embedded(config, data_dir).await?;
     store.trim_projected().await?;
     tokio::task::spawn_blocking(move || store.scrub()).await??;
     let elapsed = started.elapsed();

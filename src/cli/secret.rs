@@ -3,9 +3,9 @@
 use std::io::BufRead;
 
 use anyhow::Context;
+use hubbub_admin::AdminCommand;
 
 use super::args::PasswordFrom;
-use crate::admin::AdminCommand;
 
 /// Omits look-alike characters, because the password will be typed.
 const LETTERS: &[u8] = b"abcdefghijkmnpqrstuvwxyz23456789";

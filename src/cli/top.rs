@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use hubbub_admin::observe::Board;
+use hubbub_admin::observe::board::NodeRow;
+use hubbub_admin::{AdminCommand, AdminResponse, client};
+use hubbub_config::Config;
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyModifiers};
 use ratatui::layout::{Constraint, Layout};
 use ratatui::prelude::{Frame, Style, Stylize};
 use ratatui::widgets::{Block, Cell, Paragraph, Row, Table};
 
 use super::output;
-use crate::admin::observe::Board;
-use crate::admin::observe::board::NodeRow;
-use crate::admin::{AdminCommand, AdminResponse, client};
-use crate::config::Config;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 

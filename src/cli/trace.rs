@@ -2,14 +2,14 @@
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use hubbub_admin::command::{TraceSubject, parse_trace_query};
+use hubbub_admin::{AdminCommand, AdminResponse, client};
+use hubbub_config::Config;
+use hubbub_telemetry::traces::journey;
 use schema::RoomId;
 
 use super::args::room_id;
 use super::output;
-use crate::admin::command::{TraceSubject, parse_trace_query};
-use crate::admin::{AdminCommand, AdminResponse, client};
-use crate::config::Config;
-use crate::telemetry::traces::journey;
 
 const DEFAULT_MINUTES: u32 = 10;
 

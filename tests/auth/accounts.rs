@@ -1,6 +1,6 @@
 //! Account creation, username rules and protection against username enumeration.
 
-use hubbub::auth::{Config, Error, SignUpPolicy};
+use hubbub_auth::{Config, Error, SignUpPolicy};
 use schema::record::{Credential, User, Username};
 use schema::{ErrorCode, UserId};
 use store::{Expect, RecordsExt};
@@ -73,7 +73,7 @@ async fn invalid_names_and_passwords_are_rejected() {
 async fn closed_sign_up_still_lets_an_operator_add_users() {
     let node = TestAuth::with(Config { signup: SignUpPolicy::Closed, ..Config::default() }).await;
     assert_eq!(code(node.sign_up("ada").await), Some(ErrorCode::Forbidden));
-    let new = hubbub::auth::NewUser { name: "ada".into(), display: String::new(), password: PASSWORD.into(), admin: false };
+    let new = hubbub_auth::NewUser { name: "ada".into(), display: String::new(), password: PASSWORD.into(), admin: false };
     assert!(node.auth.add_user(new).await.unwrap().admin, "the first user is an administrator");
     assert!(node.log_in("ada", PASSWORD).await.is_ok());
 }

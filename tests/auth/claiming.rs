@@ -1,6 +1,6 @@
 //! Claims of placeholder accounts by an external identity.
 
-use hubbub::auth::{Auth, Config, ExternalUser, LinkingPolicy};
+use hubbub_auth::{Auth, Config, ExternalUser, LinkingPolicy};
 use schema::record::{ExternalIdentity, ImportedAuthor, PasswordReset, Record, Table};
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 use schema::{ErrorCode, UserId};

@@ -1,6 +1,6 @@
 //! A device with several logins, and a backend that changes its API key. A push subscription lasts as long as its login.
 
-use hubbub::auth::{Delegation, Identity, Origin};
+use hubbub_auth::{Delegation, Identity, Origin};
 use schema::record::{Ceiling, Granted, Issuer, Login};
 use schema::{DeviceId, IntegrationId, UserId};
 use store::RecordsExt;

@@ -1,6 +1,6 @@
 //! External accounts over time: recent sign-in, and creation that a crash interrupted.
 
-use hubbub::auth::{Delegation, ExternalUser};
+use hubbub_auth::{Delegation, ExternalUser};
 use schema::ErrorCode;
 use schema::record::User;
 use schema::rest::Reauthentication;

@@ -1,6 +1,6 @@
 //! The grants of sessions, links and codes, including rows that release 0.2.0 stored without one.
 
-use hubbub::auth::{Delegation, Origin, SERVER_API_LABEL};
+use hubbub_auth::{Delegation, Origin, SERVER_API_LABEL};
 use schema::record::{Ceiling, Invite, Issuer, Login, Record};
 use schema::rest::{MakeInvite, Reauthentication, ServerSettings};
 use schema::{ErrorCode, UserId};

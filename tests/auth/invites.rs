@@ -1,6 +1,6 @@
 //! Sign-up by invitation, and disabled accounts.
 
-use hubbub::auth::{Config, Error, SignUpPolicy, SignedIn};
+use hubbub_auth::{Config, Error, SignUpPolicy, SignedIn};
 use schema::rest::{MakeInvite, SignUp};
 use schema::{ErrorCode, InviteId};
 

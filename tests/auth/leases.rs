@@ -1,7 +1,7 @@
 //! The leases that tokens give their connections, and logins from a sign-in provider.
 
 use actors::worker_queue::Lease;
-use hubbub::auth::{Auth, Delegation, ExternalUser, LinkingPolicy};
+use hubbub_auth::{Auth, Delegation, ExternalUser, LinkingPolicy};
 use schema::record::{ApiKeyRecord, Ceiling, Granted, Issuer, Login};
 use schema::{ErrorCode, IntegrationId, UserId};
 use store::sim::Fault;

@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 
-use hubbub::auth::Config;
+use hubbub_auth::Config;
 use parking_lot::Mutex;
 use schema::refusal::Reason;
 use schema::{DeviceId, ErrorCode, LoginId};
-
 use store::sim::Fault;
 
 use crate::support::auth::{PASSWORD, TestAuth, access_of, code, now_ms, origin};

@@ -1,7 +1,7 @@
 //! Renames and user search, seen from several nodes over one store.
 
 use futures_util::future::join_all;
-use hubbub::auth::{Auth, Error, UserOrder, UserQuery};
+use hubbub_auth::{Auth, Error, UserOrder, UserQuery};
 use schema::UserId;
 use schema::record::{User, Username};
 use schema::rest::{ProfileChanges, UpdateProfile};

@@ -1,6 +1,6 @@
 //! A backend's choice of how long an unused login keeps its pushes.
 
-use hubbub::auth::{Delegation, PushDays};
+use hubbub_auth::{Delegation, PushDays};
 use schema::record::Login;
 use store::RecordsExt;
 

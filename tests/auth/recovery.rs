@@ -1,6 +1,6 @@
 //! What an operator's reset suspends, and which of an account's identities may sign in.
 
-use hubbub::auth::{ExternalUser, LinkingPolicy};
+use hubbub_auth::{ExternalUser, LinkingPolicy};
 use schema::UserId;
 use schema::record::{AccountRecovery, ManagedAccount};
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
@@ -160,7 +160,7 @@ async fn an_account_lists_its_last_twenty_changes() {
     assert_eq!([changes[0].kind, changes[1].kind], [CredentialChangeKind::PasswordChanged, CredentialChangeKind::IdentityUnlinked]);
 }
 
-async fn link(node: &TestAuth, user: UserId, identity: &LinkedIdentity) -> Result<(), hubbub::auth::Error> {
+async fn link(node: &TestAuth, user: UserId, identity: &LinkedIdentity) -> Result<(), hubbub_auth::Error> {
     let grant = features::platform::credentials::code_grant(Some(node.auth.basis(user).await?), schema::record::Issuer::Server);
     node.auth.link_identity_with(grant, user, identity).await
 }

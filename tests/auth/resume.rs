@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use hubbub::auth::{Auth, Config, Delegation};
+use hubbub_auth::{Auth, Config, Delegation};
 use schema::record::{Ceiling, Issuer, User};
 use schema::rest::ServerSettings;
 use schema::{ErrorCode, UserId};

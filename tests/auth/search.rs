@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use hubbub::auth::{Auth, Config, UserOrder, UserQuery};
+use hubbub_auth::{Auth, Config, UserOrder, UserQuery};
 use schema::record::{DirectoryEntry, Record, Table, User, UserIndexState, Username};
 use schema::{ErrorCode, UserId};
 use store::{Expect, Records, RecordsExt, SimStore, Write};

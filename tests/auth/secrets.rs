@@ -1,6 +1,6 @@
 //! Unicode passwords, and the lifetime of reset codes and invitation links.
 
-use hubbub::auth::Error;
+use hubbub_auth::Error;
 use schema::RoomId;
 use schema::rest::UpdateUser;
 

@@ -1,7 +1,7 @@
 //! The set-up link, and the sign-up policy that applies while none is configured.
 
 use futures_util::future::join_all;
-use hubbub::auth::{Auth, NewUser, SETUP_CODE_MS, SignUpPolicy};
+use hubbub_auth::{Auth, NewUser, SETUP_CODE_MS, SignUpPolicy};
 use schema::rest::{ServerSettings, SignUp, SignUpMode, UpdateUser};
 use schema::{ErrorCode, UserId};
 use store::{Expect, RecordsExt};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
-use hubbub::auth::{Auth, Config, ExternalUser, SignedIn};
+use hubbub_auth::{Auth, Config, ExternalUser, SignedIn};
 use schema::record::{Key, Record, Revocation, Table};
 use schema::{ErrorCode, LoginId, UserId};
 use store::{Expect, Records, SimStore};
@@ -102,7 +102,7 @@ async fn a_user_who_ends_logins_in_a_loop_must_wait_and_nobody_else_does() {
         sign_out(&node).await;
     }
     let ada = node.ensure_imported_user("ada").await.unwrap();
-    let Err(hubbub::auth::Error::RateLimited { retry_after_ms }) = node.start_login(ada, origin()).await else { panic!("not limited") };
+    let Err(hubbub_auth::Error::RateLimited { retry_after_ms }) = node.start_login(ada, origin()).await else { panic!("not limited") };
     assert!(node.start_login(node.ensure_imported_user("bob").await.unwrap(), origin()).await.is_ok());
     clock.fetch_add(retry_after_ms.into(), Ordering::SeqCst);
     assert!(node.start_login(ada, origin()).await.is_ok());

@@ -3,7 +3,7 @@
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hubbub::auth::Identity;
+use hubbub_auth::Identity;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use schema::ErrorCode;
 use schema::record::SigningKey;

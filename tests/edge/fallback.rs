@@ -4,9 +4,9 @@ use std::sync::{Arc, mpsc};
 
 use actors::worker_queue::{Drain, WorkerCommand};
 use futures_util::future::BoxFuture;
-use hubbub::config::limits::Limits;
-use hubbub::edge::fallback::{Fallback, Peers};
-use hubbub::edge::{ConnectionBudget, WorkerEvent};
+use hubbub_config::limits::Limits;
+use hubbub_edge::fallback::{Fallback, Peers};
+use hubbub_edge::{ConnectionBudget, WorkerEvent};
 use schema::peer::{FallbackRequest, FallbackResponse};
 use schema::{CloseCode, ConnectionId};
 use serde_json::json;

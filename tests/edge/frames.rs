@@ -2,11 +2,11 @@
 
 use std::io::Write;
 
-use hubbub::config::limits::Limits;
-use hubbub::edge::WorkerMode;
-use hubbub::edge::frame::Violation;
-use hubbub::edge::heartbeat::Tick;
-use hubbub::edge::parser::{Item, Parser, ParserLimits};
+use hubbub_config::limits::Limits;
+use hubbub_edge::WorkerMode;
+use hubbub_edge::frame::Violation;
+use hubbub_edge::heartbeat::Tick;
+use hubbub_edge::parser::{Item, Parser, ParserLimits};
 use schema::CloseCode;
 use schema::wire::Format;
 

@@ -1,6 +1,6 @@
 //! The heartbeats that the server sends from protocol level 5.
 
-use hubbub::config::limits::Limits;
+use hubbub_config::limits::Limits;
 use schema::frames::heartbeat;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};

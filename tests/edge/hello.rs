@@ -1,8 +1,8 @@
 //! The `hello` message, the initial sync, and the ordering of events around it.
 
 use actors::worker_queue::WorkerCommand;
-use hubbub::config::limits::Limits;
-use hubbub::edge::WorkerEvent;
+use hubbub_config::limits::Limits;
+use hubbub_edge::WorkerEvent;
 use schema::server::Done;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};

@@ -1,6 +1,6 @@
 //! HTTP connections behind a balancer: when idle ones close, and how a stopping node ends them.
 
-use hubbub::config::limits::Limits;
+use hubbub_config::limits::Limits;
 
 use crate::support::edge::TestEdge;
 use crate::support::ws_client::{Client, open_from, request};

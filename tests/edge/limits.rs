@@ -1,8 +1,8 @@
 //! Limits on requests in flight, rates and sockets per user and address; heartbeat timeouts; draining.
 
 use actors::worker_queue::{Drain, EncodedEvent, WorkerCommand};
-use hubbub::config::limits::Limits;
-use hubbub::edge::WorkerEvent;
+use hubbub_config::limits::Limits;
+use hubbub_edge::WorkerEvent;
 use schema::server::Done;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use axum::Router;
-use hubbub::config::limits::Limits;
-use hubbub::edge::{IoWorkers, Listener, Origins, TrustedProxies};
+use hubbub_config::limits::Limits;
+use hubbub_edge::{IoWorkers, Listener, Origins, TrustedProxies};
 use schema::wire::Format;
 
 use crate::support::edge::{TestEdge, user};
@@ -79,7 +79,7 @@ fn bytes_sent_with_the_handshake_are_not_lost() {
     bytes.extend(crate::support::ws_client::frame(0x81, br#"{"hello":{"device":"01010101-0101-0101-0101-010101010101"}}"#));
     client.write(&bytes);
     assert!(client.read_head().starts_with("HTTP/1.1 101 "));
-    assert!(matches!(edge.next_worker_event(), hubbub::edge::WorkerEvent::Hello { format: Format::Json, .. }));
+    assert!(matches!(edge.next_worker_event(), hubbub_edge::WorkerEvent::Hello { format: Format::Json, .. }));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A user in 10,000 rooms can reconnect, and unauthenticated sockets still hold bounded memory.
 
 use actors::worker_queue::{EncodedEvent, WorkerCommand};
-use hubbub::edge::WorkerEvent;
+use hubbub_edge::WorkerEvent;
 use schema::client::{Hello, Resume};
 use schema::server::Gap;
 use schema::wire::Format;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::IoSlice;
 
 use bytes::Bytes;
-use hubbub::edge::heartbeat::Tick;
-use hubbub::edge::outbox::{Chunk, Class, Effects, Outbox, OutboxLimits};
+use hubbub_edge::heartbeat::Tick;
+use hubbub_edge::outbox::{Chunk, Class, Effects, Outbox, OutboxLimits};
 use proptest::prelude::*;
 
 use crate::edge::frames::{cases, echo};

@@ -1,8 +1,8 @@
 //! A busy I/O worker that reads in windows.
 
 use actors::worker_queue::{EncodedEvent, WorkerCommand};
-use hubbub::config::limits::Limits;
-use hubbub::edge::WorkerEvent;
+use hubbub_config::limits::Limits;
+use hubbub_edge::WorkerEvent;
 use schema::server::Done;
 use schema::{ClientEvent, ServerEvent};
 

@@ -1,7 +1,7 @@
 //! Room subscriptions: which connections receive which events, and when delivery stops.
 
 use actors::worker_queue::{EncodedEvent, WorkerCommand};
-use hubbub::config::limits::Limits;
+use hubbub_config::limits::Limits;
 use schema::server::{Events, Typing};
 use schema::wire::Format;
 use schema::{CloseCode, Event, EventBody, ServerEvent};
@@ -165,7 +165,7 @@ fn reused_slab_index_ignores_commands_for_the_old_connection() {
     let edge = TestEdge::new();
     let (old, old_connection) = edge.member(user(1), &[room(1)]);
     drop(old);
-    assert!(matches!(edge.next_worker_event(), hubbub::edge::WorkerEvent::Closed { .. }));
+    assert!(matches!(edge.next_worker_event(), hubbub_edge::WorkerEvent::Closed { .. }));
     let (mut new, new_connection) = edge.member(user(2), &[room(2)]);
     assert_eq!(new_connection.index, old_connection.index);
     assert_ne!(new_connection.generation, old_connection.generation);
@@ -184,8 +184,8 @@ fn worker_panic_closes_its_connections_and_the_worker_recovers() {
     culprit.send_text(&format!(r#"{{"signal":{{"room":"{}","kind":"{PANIC}","data":""}}}}"#, room(1)));
     assert_eq!(culprit.next(), Received::End);
     assert_eq!(bystander.next(), Received::End);
-    assert!(matches!(edge.next_worker_event(), hubbub::edge::WorkerEvent::Closed { user: Some(_), .. }));
-    assert!(matches!(edge.next_worker_event(), hubbub::edge::WorkerEvent::Closed { user: Some(_), .. }));
+    assert!(matches!(edge.next_worker_event(), hubbub_edge::WorkerEvent::Closed { user: Some(_), .. }));
+    assert!(matches!(edge.next_worker_event(), hubbub_edge::WorkerEvent::Closed { user: Some(_), .. }));
     let (mut reconnected, _) = edge.member(user(1), &[room(1)]);
     edge.broadcast(room(1), vec![message(room(1), 1, "still here")]);
     assert_eq!(seqs(&mut reconnected, 1), [1]);

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use actors::worker_queue::{EncodedEvent, EncodedPage, WorkerCommand};
-use hubbub::config::limits::Limits;
-use hubbub::edge::WorkerEvent;
+use hubbub_config::limits::Limits;
+use hubbub_edge::WorkerEvent;
 use schema::client::History;
 use schema::rest::Page;
 use schema::server::Typing;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::trace::{self, Tracer};
 use actors::worker_queue::{EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
-use hubbub::config::limits::Limits;
+use hubbub_config::limits::Limits;
 use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::rest::Page;
 use schema::server::{Events, Pong};

@@ -6,9 +6,9 @@ use std::net::TcpStream;
 use std::sync::Arc;
 
 use actors::worker_queue::WorkerCommand;
-use hubbub::config::limits::Limits;
-use hubbub::edge::tls::Session;
-use hubbub::edge::{Certificates, WorkerMode};
+use hubbub_config::limits::Limits;
+use hubbub_edge::tls::Session;
+use hubbub_edge::{Certificates, WorkerMode};
 use rustls::ClientConnection;
 use schema::ServerEvent;
 
@@ -27,7 +27,7 @@ fn slow_tls_client_loses_nothing_and_new_connections_use_a_renewed_certificate()
     let edge = TestEdge::start(without_slow_timeout(), WorkerMode::Hubbub, Some(certificates.clone()));
     let mut client = connect(&edge, &first);
     client.send_text(r#"{"hello":{"device":"01010101-0101-0101-0101-010101010101"}}"#);
-    let hubbub::edge::WorkerEvent::Hello { connection, .. } = edge.next_worker_event() else { panic!("expected a hello") };
+    let hubbub_edge::WorkerEvent::Hello { connection, .. } = edge.next_worker_event() else { panic!("expected a hello") };
     edge.send_command(WorkerCommand::Join { connection, user: user(1), room: room(1) });
     edge.complete_sync(connection, user(1));
     assert!(matches!(client.event(), ServerEvent::Ready(_)));

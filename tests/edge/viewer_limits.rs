@@ -1,8 +1,8 @@
 //! What one viewer can ask of an I/O worker, and that it holds up no other connection.
 
 use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
-use hubbub::config::limits::Limits;
-use hubbub::edge::{ViewerEvent, WorkerEvent};
+use hubbub_config::limits::Limits;
+use hubbub_edge::{ViewerEvent, WorkerEvent};
 use schema::server::Pong;
 use schema::viewer::{Subscribed, SubscriptionStart};
 use schema::{ConnectionId, ErrorCode, ServerEvent};

@@ -1,8 +1,8 @@
 //! Viewers on an I/O worker: anonymous connections, their limits, and the end of subscriptions.
 
 use actors::worker_queue::{EncodedEvent, Lease, ViewerCommand, WorkerCommand};
-use hubbub::config::limits::Limits;
-use hubbub::edge::{ViewerEvent, WorkerEvent};
+use hubbub_config::limits::Limits;
+use hubbub_edge::{ViewerEvent, WorkerEvent};
 use schema::access::ViewerPolicy;
 use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::server::{Behind, Signal};

@@ -1,7 +1,7 @@
 //! Workspace invitation links and channel previews.
 
 use futures_util::future::join_all;
-use hubbub::auth::SignUpPolicy;
+use hubbub_auth::SignUpPolicy;
 use schema::{Role, RoomId, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -1,6 +1,6 @@
 //! Set-up steps and requests that must succeed.
 
-use hubbub::auth::NewUser;
+use hubbub_auth::NewUser;
 use serde_json::Value;
 
 use crate::support::api::{TestApi, User};

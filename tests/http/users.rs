@@ -138,8 +138,8 @@ async fn a_device_can_retry_a_refresh_whose_response_was_lost() {
 
 #[tokio::test]
 async fn only_administrators_manage_invitations() {
-    let server = TestApi::with(|auth, _| auth.signup = hubbub::auth::SignUpPolicy::Invite).await;
-    let add = |name: &str| hubbub::auth::NewUser { name: name.into(), display: String::new(), password: PASSWORD.into(), admin: false };
+    let server = TestApi::with(|auth, _| auth.signup = hubbub_auth::SignUpPolicy::Invite).await;
+    let add = |name: &str| hubbub_auth::NewUser { name: name.into(), display: String::new(), password: PASSWORD.into(), admin: false };
     for name in ["ada", "bob"] {
         server.auth.add_user(add(name)).await.unwrap();
     }

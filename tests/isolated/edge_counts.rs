@@ -1,18 +1,19 @@
 //! Measures a delivery's cost in machine-independent counts (socket writes, frames, encodings), using process-wide counters.
 
-use crate::support::edge::{TestEdge, message, room, user};
-use crate::support::ws_client::{Client, frame};
 use actors::worker_queue::{EncodedEvent, WorkerCommand};
 use schema::server::Done;
 use schema::wire::Format;
 use schema::{ConnectionId, ServerEvent};
+
+use crate::support::edge::{TestEdge, message, room, user};
+use crate::support::ws_client::{Client, frame};
 
 const MEMBERS: u8 = 12;
 const POSTS: u64 = 4;
 
 /// Returns worker 0's counter as of the end of its last iteration.
 fn counter(name: &str) -> u64 {
-    let page = hubbub::admin::metrics::install().unwrap().render();
+    let page = hubbub_admin::metrics::install().unwrap().render();
     let line = page.lines().find_map(|line| line.strip_prefix(&format!("{name}{{lot=\"0\"}} ")));
     line.map_or(0, |count| count.parse().unwrap())
 }
@@ -39,7 +40,7 @@ fn a_burst_costs_one_write_to_each_member_and_one_encoding() {
     if crate::ran_in_subprocess() {
         return;
     }
-    hubbub::admin::metrics::install().unwrap();
+    hubbub_admin::metrics::install().unwrap();
     let edge = TestEdge::new();
     let mut members: Vec<_> = (1..=MEMBERS).map(|n| edge.member(user(n), &[room(1)])).collect();
     settle(&mut members[0].0);

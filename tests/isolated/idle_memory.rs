@@ -6,13 +6,11 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::edge::TestEdge;
-use crate::support::ws_client::{Client, TIMEOUT, frame};
 use actors::worker_queue::WorkerCommand;
 use actors::{Config, ConnectRequest, Destination, Node, Submission};
 use axum::Router;
-use hubbub::config::limits::Limits;
-use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, TrustedProxies, WorkerEvent, WorkerMode};
+use hubbub_config::limits::Limits;
+use hubbub_edge::{Certificates, IoWorkers, Listener, Origins, TrustedProxies, WorkerEvent, WorkerMode};
 use schema::client::{ClientEvent, Hello, RequestHeader, RoomCommand};
 use schema::record::User;
 use schema::wire::Format;
@@ -23,6 +21,9 @@ use store::{Expect, RecordsExt};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 use uuid::Uuid;
+
+use crate::support::edge::TestEdge;
+use crate::support::ws_client::{Client, TIMEOUT, frame};
 
 /// Counts every allocated byte.
 #[global_allocator]
@@ -197,7 +198,7 @@ impl IdleNode {
     /// Waits until there are `connections` connections, all events are projected, and every session and room is passive.
     fn wait_until_idle(&self, connections: usize) {
         self.runtime.block_on(self.node.flush()).unwrap();
-        let metrics = hubbub::admin::metrics::install().unwrap();
+        let metrics = hubbub_admin::metrics::install().unwrap();
         let started = std::time::Instant::now();
         let all_passive = |name: &str| metrics.render().lines().any(|line| line == format!("hubbub_actors_{name}_awake 0"));
         let is_idle = || self.workers.connections() == connections && all_passive("sessions") && all_passive("rooms");
@@ -227,7 +228,7 @@ impl IdleNode {
 
 /// Returns the metric line that counts session activations.
 fn session_activations() -> Option<String> {
-    let metrics = hubbub::admin::metrics::install().unwrap().render();
+    let metrics = hubbub_admin::metrics::install().unwrap().render();
     metrics.lines().find(|line| line.starts_with("hubbub_actors_sessions_woken_total")).map(str::to_owned)
 }
 
@@ -273,7 +274,7 @@ fn node_needs_under_half_a_kilobyte_per_idle_user() {
     if crate::ran_in_subprocess() {
         return;
     }
-    hubbub::admin::metrics::install().unwrap();
+    hubbub_admin::metrics::install().unwrap();
     loadtest::process::raise_open_files();
     let ((one, after_one), (twenty, after_twenty)) = (measure_node(1), measure_node(20));
     println!("{one} bytes in one room, {twenty} in twenty; {after_one} and {after_twenty} after disconnecting");

@@ -1,6 +1,6 @@
 //! A node under memory pressure reports it, rejects new sockets and keeps answering other requests.
 
-use hubbub::config::limits::Limits;
+use hubbub_config::limits::Limits;
 use schema::client::RoomCommand;
 use schema::{Cmid, ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -57,7 +57,7 @@ async fn node_without_memory_pressure_accepts_sockets() {
     if crate::ran_in_subprocess() {
         return;
     }
-    let metrics = hubbub::admin::metrics::install().unwrap();
+    let metrics = hubbub_admin::metrics::install().unwrap();
     let server = TestServer::new().await;
     assert!(get(&server, "/v1/ws", UPGRADE).await.starts_with("http/1.1 101 "));
     assert!(server.node.health.ready().ok);

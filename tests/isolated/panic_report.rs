@@ -1,7 +1,7 @@
 //! A panic reaches the error reporting service. The logger and its panic hook are process-wide.
 
-use hubbub::config::Log;
-use hubbub::telemetry::logs::{self, LogContext};
+use hubbub_config::Log;
+use hubbub_telemetry::logs::{self, LogContext};
 use schema::ConnectionId;
 
 use crate::support::collector::{MockCollector, origin_frame};

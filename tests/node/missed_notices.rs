@@ -10,7 +10,7 @@ use cluster::link::{Lane, LinkHandler, SenderInfo};
 use cluster::{NodeId, Ring, Table};
 use features::Host;
 use features::moderation::SERVER;
-use hubbub::auth::{Auth, Config};
+use hubbub_auth::{Auth, Config};
 use loadtest::client::{Received, Socket};
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::client::{Ping, RoomCommand, Subscribe};

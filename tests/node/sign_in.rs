@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use features::Host;
-use hubbub::auth::{self, Identity, SignedIn};
+use hubbub_auth::{Identity, SignedIn};
 use loadtest::client::{Api, Received, Socket};
 use schema::CloseCode;
 use schema::record::Login;
@@ -74,7 +74,7 @@ async fn every_way_of_ending_a_login_closes_its_sockets() {
             "disabled" => auth.set_disabled("ada", true).await.unwrap(),
             _ => {
                 auth.refresh(&phone.refresh, origin().address, None).await.unwrap();
-                assert_eq!(auth.refresh(&phone.refresh, origin().address, None).await.err(), Some(auth::Error::LoginRevoked));
+                assert_eq!(auth.refresh(&phone.refresh, origin().address, None).await.err(), Some(hubbub_auth::Error::LoginRevoked));
             }
         }
         assert_eq!(close_code(socket).await, CloseCode::Revoked.number(), "{cause}");

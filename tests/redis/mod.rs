@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
-use hubbub::auth::{Auth, Config, Error, Identity, SignedIn};
+use hubbub_auth::{Auth, Config, Error, Identity, SignedIn};
 use rustix::process::{Pid, Signal, kill_process};
 use schema::{ErrorCode, InstallationId};
 use store::ephemeral::{FallbackEphemeral, Memory, Redis, RedisConfig};
@@ -73,7 +73,7 @@ impl Node {
         let redis = Redis::new(&config).expect("the URL is valid");
         let ephemeral = Arc::new(FallbackEphemeral::new(Arc::new(redis), Memory::new()));
         // Long enough that the budget never refills during a test, however slow.
-        let config = Config { signup: hubbub::auth::SignUpPolicy::Open, account_interval_ms: 3_600_000, ..Config::default() };
+        let config = Config { signup: hubbub_auth::SignUpPolicy::Open, account_interval_ms: 3_600_000, ..Config::default() };
         let auth = Auth::open_with_ephemeral(records.clone(), ephemeral.clone(), config).await.expect("sign-in opens");
         let node = Self { auth, ephemeral };
         node.wait_for_redis().await;

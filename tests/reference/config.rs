@@ -1,6 +1,6 @@
 //! The configuration reference, from the doc comments and defaults of the section structs.
 
-use hubbub::config::{Config};
+use hubbub_config::Config;
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;

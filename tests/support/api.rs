@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use actors::Node;
 use axum::extract::ConnectInfo;
-use hubbub::auth::{self, Auth};
-use hubbub::http::{Config, Peer};
+use hubbub_auth::Auth;
+use hubbub_http::{Config, Peer};
 use schema::{RoomId, UserId, rest};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -46,17 +46,18 @@ impl TestApi {
         Self::with(|_, _| ()).await
     }
 
-    pub async fn with(change: impl FnOnce(&mut auth::Config, &mut Config)) -> Self {
+    pub async fn with(change: impl FnOnce(&mut hubbub_auth::Config, &mut Config)) -> Self {
         Self::with_directory(rest::DirectoryScope::All, change).await
     }
 
-    pub async fn with_directory(directory: rest::DirectoryScope, change: impl FnOnce(&mut auth::Config, &mut Config)) -> Self {
+    pub async fn with_directory(directory: rest::DirectoryScope, change: impl FnOnce(&mut hubbub_auth::Config, &mut Config)) -> Self {
         let web = tempfile::tempdir().unwrap();
         std::fs::create_dir(web.path().join("assets")).unwrap();
         std::fs::write(web.path().join("index.html"), "<!doctype html><title>Hubbub</title>").unwrap();
         std::fs::write(web.path().join("assets/app-1a2b.js"), "export {}").unwrap();
         std::fs::write(web.path().join(".env"), "SECRET=1").unwrap();
-        let mut auth = auth::Config { signup: auth::SignUpPolicy::Open, passwords_waiting_max: 1000, ..auth::Config::default() };
+        let mut auth =
+            hubbub_auth::Config { signup: hubbub_auth::SignUpPolicy::Open, passwords_waiting_max: 1000, ..auth::Config::default() };
         let mut http = Config { web_dir: Some(web.path().to_owned()), ..http_config() };
         change(&mut auth, &mut http);
         let TestRouter { auth, node, router } = TestRouter::start(auth, http, directory).await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use hubbub::auth::{Access, Auth, Config, Error, Identity, Origin, SignUpPolicy, SignedIn};
+use hubbub_auth::{Access, Auth, Config, Error, Identity, Origin, SignUpPolicy, SignedIn};
 use schema::rest::{SignUp, SignUpMode};
 use schema::{DeviceId, ErrorCode};
 use store::{Records, SimStore};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use actors::Node;
 use axum::Router;
-use hubbub::auth::{self, Auth};
-use hubbub::http::{Config, Http};
+use hubbub_auth::Auth;
+use hubbub_http::{Config, Http};
 use schema::rest::DirectoryScope;
 use store::SimStore;
 
@@ -16,7 +16,7 @@ pub struct TestRouter {
 }
 
 impl TestRouter {
-    pub async fn start(auth: auth::Config, http: Config, directory: DirectoryScope) -> Self {
+    pub async fn start(auth: hubbub_auth::Config, http: Config, directory: DirectoryScope) -> Self {
         loadtest::process::raise_open_files();
         let store = Arc::new(SimStore::default());
         let auth = Auth::open(store.clone(), auth).await.unwrap();
@@ -31,7 +31,7 @@ pub fn http_config() -> Config {
     Config {
         origins: vec!["https://pages.example".into()],
         nodes: Vec::new(),
-        trusted_proxies: hubbub::edge::TrustedProxies::default(),
+        trusted_proxies: hubbub_edge::TrustedProxies::default(),
         web_dir: None,
         refresh_days: 30,
         requests_max: 1000,

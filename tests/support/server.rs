@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use hubbub::app::{self, Running};
-use hubbub::auth::{NewUser, SignedIn};
-use hubbub::config::Config;
+use hubbub_auth::{NewUser, SignedIn};
+use hubbub_config::Config;
 use loadtest::client::{Received, Socket, Target};
 use schema::client::{ClientEvent, Hello};
 use schema::wire::Format;

@@ -58,7 +58,11 @@ impl Config {
     fn check_cluster(&self) -> Result<(), Problem> {
         self.cluster.check()?;
         let slots = self.cluster.slots;
-        reject_if(!slots.is_power_of_two() || slots > cluster::state::SLOTS_MAX, "cluster.slots", "must be a power of two between 1 and 16,384")?;
+        reject_if(
+            !slots.is_power_of_two() || slots > cluster::state::SLOTS_MAX,
+            "cluster.slots",
+            "must be a power of two between 1 and 16,384",
+        )?;
         if !self.cluster.client_origin.is_empty() {
             check_node_origin("cluster.client_origin", &self.cluster.client_origin)?;
         }

@@ -58,7 +58,21 @@ pub struct Cluster {
 
 impl Default for Cluster {
     fn default() -> Self {
-        Self { listen: String::new(), advertise: String::new(), zone: String::new(), weight: 100, join: Vec::new(), token: String::new(), address: String::new(), balance_connections: true, client_origin: String::new(), slots: 256, scale_url: String::new(), scale_hosts: String::new(), scale_credentials: PathBuf::new() }
+        Self {
+            listen: String::new(),
+            advertise: String::new(),
+            zone: String::new(),
+            weight: 100,
+            join: Vec::new(),
+            token: String::new(),
+            address: String::new(),
+            balance_connections: true,
+            client_origin: String::new(),
+            slots: 256,
+            scale_url: String::new(),
+            scale_hosts: String::new(),
+            scale_credentials: PathBuf::new(),
+        }
     }
 }
 

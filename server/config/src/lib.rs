@@ -232,7 +232,14 @@ impl Default for Node {
 
 impl Default for Edge {
     fn default() -> Self {
-        Self { origins: Vec::new(), nodes: Vec::new(), trusted_proxies: Vec::new(), client_address_header: String::new(), io_workers: 0, http_fallback: true }
+        Self {
+            origins: Vec::new(),
+            nodes: Vec::new(),
+            trusted_proxies: Vec::new(),
+            client_address_header: String::new(),
+            io_workers: 0,
+            http_fallback: true,
+        }
     }
 }
 

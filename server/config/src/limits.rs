@@ -145,3 +145,13 @@ impl Default for Limits {
         }
     }
 }
+
+impl Limits {
+    /// The configured memory limit, or else that of the container or machine.
+    pub fn memory_limit_bytes(&self) -> u64 {
+        match self.memory_bytes {
+            0 => hubbub_telemetry::memory::limit_bytes().unwrap_or(u64::MAX),
+            bytes => bytes,
+        }
+    }
+}

@@ -111,6 +111,6 @@ impl WorkerEvent {
     }
 }
 
-/// Drains a worker's pending events, in order. Runs on an I/O worker thread and must not block. `app::dispatch::event_sink` creates the
+/// Drains a worker's pending events, in order. Runs on an I/O worker thread and must not block. `hubbub::dispatch::event_sink` creates the
 /// server's sink.
 pub type WorkerEventSink = Arc<dyn Fn(&mut VecDeque<WorkerEvent>) + Send + Sync>;

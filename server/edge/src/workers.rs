@@ -100,8 +100,7 @@ pub struct IoWorkers {
 impl IoWorkers {
     /// Prepares `count` workers, normally one per core.
     pub fn prepare(limits: &Limits, count: u16) -> io::Result<Prepared> {
-        let mut prepared =
-            Prepared { limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
+        let mut prepared = Prepared { limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;
             let handle = Arc::new(WorkerHandle {

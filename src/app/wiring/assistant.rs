@@ -10,10 +10,10 @@ use features::commands::Commands;
 use features::moderation::Moderation;
 use features::search::Search;
 use futures_util::FutureExt;
+use hubbub_auth::Auth;
 use schema::{RoomId, UserId};
 
 use super::context::Wiring;
-use crate::auth::Auth;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 

@@ -10,16 +10,16 @@ use features::platform::attempts::SharedAttempts;
 use features::webhooks::Notices;
 use features::{Host, tenants};
 use futures_util::FutureExt;
+use hubbub_auth::issuer::OidcProviders;
+use hubbub_auth::{Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
+use hubbub_config::Config;
 use schema::UserId;
 use schema::record::TenancyKind;
 use schema::rest::LinkedIdentity;
 use store::Records;
 
 use super::context::Wiring;
-use crate::app::data;
-use crate::auth::issuer::OidcProviders;
-use crate::auth::{self, Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
-use crate::config::Config;
+use crate::storage::data;
 
 /// What `Auth` is built from, besides the context.
 pub struct Parts<'a> {
@@ -97,7 +97,7 @@ pub async fn offline(config: &Config, host: Host, records: Arc<dyn Records>) -> 
 /// Unwraps a store's error, so that the caller can recognise a full disk.
 async fn replace_inherited_keys(auth: &Auth) -> anyhow::Result<()> {
     let replaced = auth.replace_inherited_keys().boxed().await.map_err(|error| match error {
-        auth::Error::Store(error) => anyhow::Error::from(error),
+        hubbub_auth::Error::Store(error) => anyhow::Error::from(error),
         error => error.into(),
     });
     replaced.context("cannot give the restored data a signing key of its own")

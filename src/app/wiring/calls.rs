@@ -16,7 +16,7 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, notifier: &Arc<Notifi
     if let Some(livekit) = &livekit {
         cx.health.note_while("calls", livekit.health_check());
     }
-    let crate::config::Calls { stun_urls, mut turn_urls, turn_secret, relay_only, ring_s, participant_timeout_s, .. } = settings;
+    let hubbub_config::Calls { stun_urls, mut turn_urls, turn_secret, relay_only, ring_s, participant_timeout_s, .. } = settings;
     let mut relays = Relays { fixed: Vec::new(), from_livekit: settings.livekit_ice_servers };
     if !settings.turn_username.is_empty() && !turn_urls.is_empty() {
         relays.fixed.push(IceServer {

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use features::Host;
 use features::outbound::Outbound;
 use features::personal::{PersonalData, RoomData};
+use hubbub_config::Config;
+use hubbub_telemetry::health::Health;
 use sha2::{Digest, Sha256};
 use store::Ephemeral;
 use store::encryption::Keys;
 use tokio::task::JoinSet;
-
-use crate::config::{Config};
-use crate::telemetry::health::Health;
 
 pub struct Wiring<'a> {
     pub config: &'a Config,

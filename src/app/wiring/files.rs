@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use features::files::{Ffmpeg, Files, Settings, Vips};
+use hubbub_backup::storage::open_storage;
+use hubbub_config::Config;
 
 use super::context::Wiring;
-use crate::app::file_transfer::open_storage;
-use crate::config::Config;
 
 pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<Files> {
     let settings = settings(cx.config, cx.data_key("files"), cx.secret("file links")).await?;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use features::Host;
 use features::moderation::Moderation;
 use features::personal::{BoxFuture, PersonalData};
+use hubbub_auth::issuer::{JwtIssuers, OidcProviders};
+use hubbub_auth::{Auth, LinkData};
 use schema::UserId;
 use serde_json::{Value, json};
 
 use super::context::Wiring;
-use crate::auth::issuer::{JwtIssuers, OidcProviders};
-use crate::auth::{Auth, LinkData};
 
 pub fn start(cx: &Wiring<'_>) -> anyhow::Result<(Arc<OidcProviders>, Arc<JwtIssuers>)> {
     let config = cx.config;

@@ -13,11 +13,11 @@ use features::server_api::{ApiKeys, AppData, ServerRooms};
 use features::streams::{self, Streams};
 use features::webhooks::{BeforeSend, Notices, Webhooks};
 use futures_util::FutureExt;
+use hubbub_admin::canary::{is_canary, is_canary_room};
+use hubbub_auth::Auth;
 use hubbub_http::ServerApi;
 
 use super::context::Wiring;
-use crate::admin::canary::{is_canary, is_canary_room};
-use crate::auth::Auth;
 
 const LOAD_RETRIES: usize = 30;
 const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(60);

@@ -27,12 +27,12 @@ use features::moderation::Moderation;
 use features::people::Groups;
 use features::sharing::Sharing;
 use features::webhooks::Gate;
+use hubbub_admin::observe::ClusterView;
+use hubbub_auth::Auth;
 use hubbub_http::Services;
 
 use self::integration::Integration;
 use self::privacy::Privacy;
-use crate::admin::observe::ClusterView;
-use crate::auth::Auth;
 
 pub use context::Wiring;
 

@@ -11,9 +11,9 @@ use features::outbound::Outbound;
 use features::push::{Apns, ApnsConfig, Fcm, Mobile};
 use features::server_api::ApiKeys;
 use futures_util::FutureExt;
+use hubbub_config::Push;
 
 use super::context::Wiring;
-use crate::config::Push;
 
 /// Some push services refuse a VAPID token without a contact, so an unconfigured server names a reserved domain.
 const NO_CONTACT: &str = "mailto:hubbub@example.org";
@@ -56,7 +56,7 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, api_keys: &ApiKeys) -
     Ok(notifier)
 }
 
-pub fn mailer(config: &crate::config::Config, outbound: &Outbound) -> anyhow::Result<Option<Mailer>> {
+pub fn mailer(config: &hubbub_config::Config, outbound: &Outbound) -> anyhow::Result<Option<Mailer>> {
     let mail = config.mail.clone();
     if mail.smtp_url.is_empty() {
         return Ok(None);

@@ -6,10 +6,10 @@ use features::moderation::Moderation;
 use features::offboarding::{Offboarding, SignOut, Worker};
 use features::server_api::ApiKeys;
 use futures_util::FutureExt;
+use hubbub_auth::Auth;
 use schema::UserId;
 
 use super::context::Wiring;
-use crate::auth::Auth;
 
 pub fn start(cx: &mut Wiring<'_>, auth: Auth, moderation: &Moderation, keys: &ApiKeys) -> Offboarding {
     let offboarding = Offboarding::new(cx.host.clone(), moderation);

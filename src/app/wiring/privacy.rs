@@ -10,13 +10,13 @@ use features::files::Files;
 use features::privacy::{Contributions, Eraser, Erasures, Exports, Indexer, Ledger, LedgerEntry};
 use features::retention::{Purger, Retention};
 use futures_util::FutureExt;
+use hubbub_auth::{Auth, DeviceData, ProfileData};
+use hubbub_backup::LedgerKeeper;
 use schema::record::RestoredAccounts;
 use schema::rest::ErasureStage;
 use store::{Records, RecordsExt, retry_unknown};
 
 use super::context::Wiring;
-use crate::auth::{Auth, DeviceData, ProfileData};
-use crate::backup::LedgerKeeper;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const POLLS_PER_LOG: u64 = 20;

@@ -7,14 +7,14 @@ use features::files::{Files, Vips};
 use features::notify::Notifier;
 use features::transfer::{Accounts, Context, Transfers};
 use futures_util::future::BoxFuture;
+use hubbub_auth::Auth;
+use hubbub_config::Config;
 use schema::UserId;
 use schema::record::User;
 use schema::rest::PasswordResetCode;
 use tokio::task::JoinSet;
 
 use super::context::Wiring;
-use crate::auth::Auth;
-use crate::config::Config;
 
 pub fn start(cx: &mut Wiring<'_>, auth: Auth, files: &Files, notifier: &Arc<Notifier>) -> anyhow::Result<Transfers> {
     let transfers = build(cx.config, cx.host.clone(), auth, files.clone())?.with_notifier(notifier.clone());

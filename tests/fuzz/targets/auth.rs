@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::net::{IpAddr, Ipv4Addr};
 
-use hubbub::auth::{Auth, Config, SignedIn};
+use hubbub_auth::{Auth, Config, SignedIn};
 use schema::DeviceId;
 use tokio::runtime::Runtime;
 

@@ -1,10 +1,10 @@
 //! The WebSocket transport: RFC 6455 frames, the opening handshake, and the HTTP fallback's conversion of frames.
 
-use hubbub::edge::Origins;
-use hubbub::edge::fallback::events::{lines_to_frames, take_events};
-use hubbub::edge::handshake::Handshake;
-use hubbub::edge::heartbeat::Tick;
-use hubbub::edge::parser::{Item, Parser, ParserLimits};
+use hubbub_edge::Origins;
+use hubbub_edge::fallback::events::{lines_to_frames, take_events};
+use hubbub_edge::handshake::Handshake;
+use hubbub_edge::heartbeat::Tick;
+use hubbub_edge::parser::{Item, Parser, ParserLimits};
 use hyper::header::{HeaderName, HeaderValue, ORIGIN};
 
 use super::super::mutate::InputFormat;

@@ -2,8 +2,7 @@
 
 use std::iter::empty;
 
-use hubbub::admin::{AdminCommand, AdminResponse};
-use hubbub::config;
+use hubbub_admin::{AdminCommand, AdminResponse};
 use loadtest::check::{self, Tolerances};
 use loadtest::history::{self, Entry, ObservedEvent, RequestKey, Run};
 use loadtest::scenario::access_log::AccessLogStats;
@@ -74,7 +73,7 @@ const WORDS: &[&str] = &[
 ];
 
 fn config_seeds() -> Vec<Vec<u8>> {
-    let whole = config::load(None, empty()).map(|loaded| loaded.to_toml()).unwrap_or_default();
+    let whole = hubbub_config::load(None, empty()).map(|loaded| loaded.to_toml()).unwrap_or_default();
     let small = "# a comment\n[node]\ndata_dir = \"x\"\n[edge]\norigins = [\"https://a.example\"]\n[limits]\nheartbeat_ms = 5_000\n";
     vec![whole.into_bytes(), small.as_bytes().to_vec(), b"[auth]\nsignup = \"closed\"\n[log]\nlevel = \"debug\"\n".to_vec()]
 }
@@ -84,11 +83,11 @@ fn config(input: &[u8]) {
     let folder = folder();
     let file = folder.path().join("hubbub.toml");
     std::fs::write(&file, input).expect("the file is written");
-    match config::load(Some(&file), empty()) {
+    match hubbub_config::load(Some(&file), empty()) {
         Err(error) => assert_readable(&error.to_string()),
         Ok(loaded) => {
             std::fs::write(&file, loaded.to_toml()).expect("the file is written");
-            let again = config::load(Some(&file), empty()).expect("the printed configuration loads");
+            let again = hubbub_config::load(Some(&file), empty()).expect("the printed configuration loads");
             assert_eq!(again.to_json(), loaded.to_json());
         }
     }

@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderName, HeaderValue, Method, Request, header};
-use hubbub::http::{Config, Peer};
+use hubbub_http::{Config, Peer};
 use schema::rest::{DirectoryScope, Problem};
 use tokio::runtime::Runtime;
 use tower::ServiceExt;
@@ -141,7 +141,7 @@ impl SignedInApi {
         let (router, access) = runtime.block_on(async {
             let mut config = Config { requests_max: 10, ..http_config() };
             config.trusted_proxies.networks.push(IpAddr::V4(Ipv4Addr::LOCALHOST).into());
-            let open = hubbub::auth::Config { signup: hubbub::auth::SignUpPolicy::Open, ..Default::default() };
+            let open = hubbub_auth::Config { signup: hubbub_auth::SignUpPolicy::Open, ..Default::default() };
             let TestRouter { auth, router, .. } = TestRouter::start(open, config, DirectoryScope::All).await;
             (router, auth.sign_up(sign_up_request("ada"), origin()).await.expect("the user signs up").access)
         });

@@ -1,6 +1,6 @@
 //! The `schema` decoders: both client formats, blocks, events, records, peer messages and REST bodies. Accepted values must round-trip.
 
-use hubbub::edge::decode;
+use hubbub_edge::decode;
 use schema::block::Block;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse};
 use schema::record::*;

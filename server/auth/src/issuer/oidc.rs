@@ -44,7 +44,11 @@ impl OidcProvider {
     pub fn new(settings: OidcSettings, client: &reqwest::Client, secret: &[u8]) -> Self {
         Self {
             tokens: TokenClient::new(client.clone(), settings.client_id.clone(), settings.client_secret.clone()),
-            discovery_url: if settings.discovery_url.is_empty() { Metadata::standard_url(&settings) } else { settings.discovery_url.clone() },
+            discovery_url: if settings.discovery_url.is_empty() {
+                Metadata::standard_url(&settings)
+            } else {
+                settings.discovery_url.clone()
+            },
             settings,
             client: client.clone(),
             nonce_key: hmac::Key::new(hmac::HMAC_SHA256, secret),

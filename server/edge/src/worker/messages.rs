@@ -131,7 +131,7 @@ impl IoWorker {
             self.flush_events();
         }
     }
-    /// Passes the pending events to the sink (`app::dispatch`). Unlike `flush_writes`, it writes to no socket.
+    /// Passes the pending events to the sink (`hubbub::dispatch`). Unlike `flush_writes`, it writes to no socket.
     pub(super) fn flush_events(&mut self) {
         if !self.pending_events.is_empty() {
             (self.shared.sink)(&mut self.pending_events);

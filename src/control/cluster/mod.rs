@@ -1,16 +1,14 @@
 //! Starts this node's cluster membership from the configuration, and rejects invalid setups. `placement.rs` applies the cluster's table.
 
-pub(super) mod balance;
-pub(super) mod clock;
-pub(super) mod exclusions;
-pub(super) mod fitness;
+pub(crate) mod balance;
+pub(crate) mod clock;
+pub(crate) mod exclusions;
+pub(crate) mod fitness;
 mod invite;
 pub mod placement;
-pub(super) mod rejoin;
-pub(super) mod scale;
+pub(crate) mod rejoin;
+pub(crate) mod scale;
 
-use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
@@ -19,20 +17,15 @@ use cluster::link::LinkHandler;
 use cluster::member::NODE_CERTIFICATE_LIFETIME;
 use cluster::state::SLOTS_MAX;
 use schema::future::boxed;
+use hubbub_admin::cluster::{StandaloneReason, format_time};
+use hubbub_config::Config;
+use hubbub_telemetry::VERSION;
+use hubbub_telemetry::health::Health;
 
-use crate::config::Config;
-use crate::telemetry::VERSION;
-use crate::telemetry::health::Health;
+use crate::storage::binding;
+use crate::storage::location::{CHOSEN_SLOTS, cluster_dir};
 
-pub use crate::admin::cluster::{
-    ClusterHandle, MembershipHistory, NodeEntry, Overview, StandaloneReason, command, format_time, overview_of, record_history,
-};
 pub use invite::Invites;
-
-/// Returns the directory of the node's cluster keys and Raft log.
-pub fn folder(data_dir: &Path) -> PathBuf {
-    data_dir.join("cluster")
-}
 
 pub const EMBEDDED_STORE_ERROR: &str = "a cluster needs a shared store, but this node uses the embedded store; run `hubbub store serve` and set store.backend to \
  \"remote\" on all nodes, or run a single node";
@@ -61,8 +54,8 @@ pub(super) async fn start_without_slots(
 ) -> anyhow::Result<Member> {
     boxed(async move {
         let options = &config.cluster;
-        let folder = folder(&config.node.data_dir);
-        let token = super::binding::join_token(config)?;
+        let folder = cluster_dir(&config.node.data_dir);
+        let token = binding::join_token(config)?;
         if let Some(reason) = standalone
             && (!options.token.is_empty() || !options.join.is_empty() && !folder.exists())
         {
@@ -141,25 +134,9 @@ pub fn init(config: &Config, slots: Option<u16>) -> anyhow::Result<()> {
     if let Some(slots) = slots.filter(|slots| !slots.is_power_of_two() || *slots > SLOTS_MAX) {
         bail!("--slots must be a power of two between 1 and {SLOTS_MAX}, not {slots}");
     }
-    let folder = folder(&config.node.data_dir);
+    let folder = cluster_dir(&config.node.data_dir);
     cluster::member::init(&folder)?;
     let Some(slots) = slots else { return Ok(()) };
     let file = folder.join(CHOSEN_SLOTS);
     std::fs::write(&file, format!("{slots}\n")).with_context(|| format!("cannot write {}", file.display()))
-}
-
-const CHOSEN_SLOTS: &str = "slots";
-
-/// Returns the count requested by `hubbub cluster init`, and its file. Fails if the file exists but is invalid.
-pub fn chosen_slots(data_dir: &Path) -> anyhow::Result<Option<(u16, PathBuf)>> {
-    let file = folder(data_dir).join(CHOSEN_SLOTS);
-    match std::fs::read_to_string(&file) {
-        Ok(text) => {
-            let slots = text.trim().parse();
-            let slots = slots.with_context(|| format!("{} does not contain a slot count; remove it to use the default", file.display()))?;
-            Ok(Some((slots, file)))
-        }
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error).with_context(|| format!("cannot read {}", file.display())),
-    }
 }

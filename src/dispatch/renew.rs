@@ -8,9 +8,9 @@ use schema::client::Renew;
 use schema::rest::LinkedIdentity;
 use schema::server::{Done, Refusal};
 use schema::{ConnectionId, ErrorCode, LoginId, ServerEvent, UserId};
+use hubbub_auth::Error;
 
 use super::Dispatcher;
-use crate::auth::Error;
 
 impl Dispatcher {
     pub(super) fn handle_renew(self: &Arc<Self>, connection: ConnectionId, user: Option<UserId>, request: Renew) {

@@ -17,11 +17,11 @@ use schema::record::{ClusterInvite, Installation};
 use store::encryption::Encrypted;
 use store::identity::{Claim, ClusterId, StoreIdentity};
 use store::{Expect, Records, RecordsExt, retry_unknown};
+use hubbub_config::{Backend, Config};
 
 use self::rules::{KnownStore, Verdict, judge};
-use super::cluster::folder as cluster_folder;
-use super::data;
-use crate::config::{Backend, Config};
+use crate::storage::location::cluster_dir;
+use crate::storage::{backend, location};
 
 const OUTDATED_COPY_REMEDY: &str = "If the copy is the one to keep, run `hubbub store forget` here; otherwise copy again, into a new store";
 
@@ -40,7 +40,7 @@ pub async fn read_identity(mut records: Arc<dyn Records>, config: &Config) -> an
         Some((identity, Expect::Absent)) => identity,
         recorded => return Ok(recorded),
     };
-    if let Some(keys) = data::unlock(&*records, config).await? {
+    if let Some(keys) = backend::unlock(&*records, config).await? {
         records = Arc::new(Encrypted::new(records, keys));
     }
     let installation = retry_unknown(|| records.fetch::<Installation>(Installation::key_of())).await?;
@@ -57,7 +57,7 @@ pub async fn admit(records: Arc<dyn Records>, config: &Config) -> anyhow::Result
     loop {
         let found = read_identity(records.clone(), config).await?;
         let store = found.as_ref().map(|(identity, _)| identity);
-        ensure_complete(store, &data::describe_location(config))?;
+        ensure_complete(store, &location::describe_location(config))?;
         Box::pin(embedded::ensure_not_hidden(store, config)).await?;
         check_node(store, config).await?;
         let (identity, expect) = found.unwrap_or_else(|| (StoreIdentity::generate(), Expect::Absent));
@@ -79,8 +79,8 @@ pub fn ensure_complete(store: Option<&StoreIdentity>, location: &str) -> anyhow:
 ///
 /// Returns the node's cluster and known store if this store has superseded them.
 pub fn check_store(store: Option<&StoreIdentity>, config: &Config) -> anyhow::Result<Option<(ClusterId, Option<KnownStore>)>> {
-    ensure_complete(store, &data::describe_location(config))?;
-    let folder = cluster_folder(&config.node.data_dir);
+    ensure_complete(store, &location::describe_location(config))?;
+    let folder = cluster_dir(&config.node.data_dir);
     let is_shared = config.store.backend != Backend::Embedded;
     let theirs = describe_store(store, config);
     if let Some(copy) = store.filter(|_| is_shared)
@@ -115,7 +115,7 @@ pub async fn check_node(store: Option<&StoreIdentity>, config: &Config) -> anyho
                  stores, or run `hubbub store forget` here to move only this node"
             );
         }
-        folder::leave(&cluster_folder(&config.node.data_dir), cluster)?;
+        folder::leave(&cluster_dir(&config.node.data_dir), cluster)?;
         tracing::warn!("{ours}, but {theirs}; changing to that store and its cluster");
     }
     if let Some(token) = join_token(config)? {
@@ -132,13 +132,13 @@ pub fn join_token(config: &Config) -> anyhow::Result<Option<Token>> {
         return Ok(None);
     }
     let token: Token = config.cluster.token.parse().context("cluster.token")?;
-    let folder = cluster_folder(&config.node.data_dir);
+    let folder = cluster_dir(&config.node.data_dir);
     let is_spent = folder::affiliation(&folder)?.is_some_and(|own| own.is_member) || folder::aside(&folder, token.authority).exists();
     Ok((!is_spent).then_some(token))
 }
 
 fn describe_store(store: Option<&StoreIdentity>, config: &Config) -> String {
-    let location = data::describe_location(config);
+    let location = location::describe_location(config);
     let Some(store) = store else { return format!("{location} holds no data") };
     match store.cluster() {
         Some(cluster) => format!("{location} is store {} of cluster {}", store.id, cluster_name(cluster)),
@@ -153,7 +153,7 @@ fn describe_node(cluster: ClusterId, known: Option<&KnownStore>) -> String {
 
 /// Records the embedded store of a node that last ran an earlier release, so that the node recognises a copy of it.
 pub async fn record_source(source: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
-    let folder = cluster_folder(data_dir);
+    let folder = cluster_dir(data_dir);
     if folder::affiliation(&folder)?.is_some_and(|own| own.is_member)
         && folder::known_store(&folder)?.is_none()
         && let Some((identity, _)) = StoreIdentity::read(source).await?
@@ -186,10 +186,10 @@ pub async fn record_store(member: &Member, records: &dyn Records, config: &Confi
     if config.store.backend == Backend::Embedded {
         embedded::remember(&config.node.data_dir)?;
     }
-    let folder = cluster_folder(&config.node.data_dir);
+    let folder = cluster_dir(&config.node.data_dir);
     let mut state = member.membership().watch();
     let mut known =
-        KnownStore::new(&identity, data::describe_location(config), config.store.backend != Backend::Embedded, actors::now_ms());
+        KnownStore::new(&identity, location::describe_location(config), config.store.backend != Backend::Embedded, actors::now_ms());
     known.members = addresses(&state.borrow_and_update());
     // A full disk must not keep the node from serving. Without the record, the cluster's name still identifies a shared store.
     let save = move |known: KnownStore| {

@@ -9,9 +9,9 @@ use schema::client::{Messages, Subscribe};
 use schema::frames::SNAPSHOT_LEVEL;
 use schema::server::Refusal;
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
+use hubbub_edge::ViewerEvent;
 
 use super::Dispatcher;
-use crate::edge::ViewerEvent;
 
 impl Dispatcher {
     pub(super) fn dispatch_viewer_event(self: &Arc<Self>, event: ViewerEvent) {

@@ -1,47 +1,39 @@
-//! Daily counts of messages and shared files.
+//! Daily counts of active users, messages and shared files.
 //!
 //! Each node counts its own commits in memory and stores its totals periodically, so a post costs no store call.
+
+mod active;
+mod days;
+mod sketch;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Counter, counter};
+use schema::id::is_canary_id;
 use schema::record::{EngagementRow, Record};
 use schema::rest::{EngagementDay, EngagementSummary};
-use schema::{Event, EventBody, SlotId, UserId};
+use schema::{Event, EventBody, SlotId};
 use store::locks::NodeMutex;
 use store::{Range, RecordsExt, Write};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::personal::BoxFuture;
 use crate::platform::host::{BatchListener, CommitListener};
 use crate::{Error, Host, now_ms};
+
+pub use active::ActiveUserTracker;
 
 const DAY_MS: u64 = 86_400_000;
 const DAYS: u32 = 30;
 const SAVE_EVERY: Duration = Duration::from_secs(10);
 const PROCESSES_PER_DAY_MAX: usize = 5_000;
 
-/// Estimated numbers of distinct users.
-pub struct ActiveCounts {
-    /// By UTC day, counted from 1970.
-    pub days: BTreeMap<u32, u64>,
-    pub week: u64,
-    pub month: u64,
-}
-
-pub trait ActiveUsers: Send + Sync + 'static {
-    fn counts(&self) -> BoxFuture<'_, Result<ActiveCounts, store::Error>>;
-    /// Whether the user is a monitoring probe, whose messages do not count.
-    fn is_synthetic(&self, user: UserId) -> bool;
-}
-
 pub struct Engagement {
     host: Host,
-    users: Box<dyn ActiveUsers>,
+    users: ActiveUserTracker,
     process: u64,
     /// Each day's totals, and how many of its messages are stored.
     days: NodeMutex<BTreeMap<u32, (EngagementRow, u64)>>,
@@ -53,10 +45,10 @@ pub struct Engagement {
 
 impl Engagement {
     /// Counts the commits from now on.
-    pub fn new(host: Host, users: impl ActiveUsers) -> Arc<Self> {
+    pub fn new(host: Host, users: ActiveUserTracker) -> Arc<Self> {
         let engagement = Arc::new(Self {
             host,
-            users: Box::new(users),
+            users,
             process: Uuid::new_v4().as_u64_pair().0,
             days: NodeMutex::default(),
             changed: Notify::new(),
@@ -141,7 +133,7 @@ impl Engagement {
         for event in events {
             if let EventBody::Message(message) = &event.body
                 && message.origin.is_none()
-                && !self.users.is_synthetic(event.user)
+                && !is_canary_id(event.user.0)
             {
                 messages += 1;
                 media += message.attachments.len() as u64;

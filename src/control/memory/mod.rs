@@ -8,20 +8,12 @@ use std::sync::Arc;
 
 use metrics::{Gauge, gauge};
 use parking_lot::Mutex;
+use hubbub_config::limits::Limits;
+use hubbub_telemetry::memory as system;
 
 use self::budget::Budget;
-use crate::config::limits::Limits;
-use crate::telemetry::memory as system;
 
 pub use self::core::{Core, Level, Measures, Thresholds};
-
-/// Returns the configured memory limit, or else the system's.
-pub fn limit_bytes(limits: &Limits) -> u64 {
-    match limits.memory_bytes {
-        0 => system::limit_bytes().unwrap_or(u64::MAX),
-        bytes => bytes,
-    }
-}
 
 pub fn used_bytes() -> Option<u64> {
     system::used_bytes()
@@ -47,7 +39,7 @@ struct State {
 
 impl Memory {
     pub fn new(limits: &Limits) -> Self {
-        let limit_bytes = limit_bytes(limits);
+        let limit_bytes = limits.memory_limit_bytes();
         let thresholds = Thresholds { limit_bytes, soft_percent: limits.memory_soft_percent, hard_percent: limits.memory_hard_percent };
         let metrics = [
             gauge!(description: "Memory counted against the limit.", "hubbub_memory_used_bytes"),

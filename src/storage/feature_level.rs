@@ -11,9 +11,9 @@ use schema::level::{Capability, FeatureLevel, OUTDATED_NODE};
 use schema::record::{ClusterInvite, Installation};
 use store::encryption::Encrypted;
 use store::{Cql, Records, RecordsExt};
+use hubbub_config::Config;
 
-use super::data;
-use crate::config::Config;
+use crate::storage::{backend, data};
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
@@ -47,7 +47,7 @@ pub(crate) async fn check_migration(config: &Config) -> anyhow::Result<()> {
     if store::level::read(&*records).await? >= Capability::PREVIOUS.level() || records.get(Installation::key_of()).await?.is_none() {
         return Ok(());
     }
-    if let Some(keys) = data::unlock(&*records, config).await? {
+    if let Some(keys) = backend::unlock(&*records, config).await? {
         records = Arc::new(Encrypted::new(records, keys));
     }
     let invite = records.fetch::<ClusterInvite>(ClusterInvite::key_of()).await?;

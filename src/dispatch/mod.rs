@@ -28,14 +28,14 @@ use schema::wire::Format;
 use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use features::engagement::ActiveUserTracker;
+use hubbub_auth::issuer::JwtIssuers;
+use hubbub_auth::{Access, Auth, Identity};
+use hubbub_config::limits::Limits;
+use hubbub_edge::{Users, WorkerEvent, WorkerEventSink};
+use hubbub_telemetry::logs::LogContext;
 
 use self::hellos::{HelloQueue, Missed, Place};
-use crate::app::active::ActiveUserTracker;
-use crate::auth::issuer::JwtIssuers;
-use crate::auth::{Access, Auth, Identity};
-use crate::config::limits::Limits;
-use crate::edge::{Users, WorkerEvent, WorkerEventSink};
-use crate::telemetry::logs::LogContext;
 
 /// Maximum concurrent reads of history pages and state hashes.
 const READS_MAX: usize = 256;

@@ -9,11 +9,9 @@ use schema::InstallationId;
 use schema::record::Table;
 use store::Records;
 use uuid::Uuid;
-
-use crate::backup::Progress;
-pub use crate::backup::storage::open_storage;
-use crate::backup::storage::{DIRECTORY, bulk_storage, existing_storage, open_directory, used_storage};
-use crate::config::Config;
+use hubbub_backup::Progress;
+use hubbub_backup::storage::{DIRECTORY, bulk_storage, existing_storage, open_directory, used_storage};
+use hubbub_config::Config;
 
 const INCOMPLETE: &str = "the copy is incomplete; run the same command again to resume";
 

@@ -3,8 +3,7 @@
 use schema::resume::Renew;
 use schema::server::Refusal;
 use schema::{ErrorCode, UserId};
-
-use crate::auth::{Auth, Error};
+use hubbub_auth::{Auth, Error};
 
 /// `data` and the result are JSON text. The caller sets the refusal's request ID.
 pub(super) async fn renew(auth: &Auth, user: UserId, data: &str) -> Result<String, Refusal> {

@@ -11,8 +11,7 @@ use cluster::{Member, Membership, Status};
 use reqwest::{Certificate, Client};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
-
-use crate::config::Config;
+use hubbub_config::Config;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// A stopping node must decide within its pod's grace period.

@@ -12,9 +12,8 @@ use parking_lot::Mutex;
 use schema::record::{Key, Table};
 use store::Records;
 use tokio::time::{Instant, timeout};
-
-use crate::edge::{IoWorkers, Listener};
-use crate::telemetry::health::Health;
+use hubbub_edge::{IoWorkers, Listener};
+use hubbub_telemetry::health::Health;
 
 /// Requests in flight are unlikely to succeed, and the node may be fit again after a second.
 const CLOSE_TIMEOUT_MS: u32 = 500;

@@ -17,15 +17,14 @@ use std::time::Duration;
 
 use actors::Node;
 use cluster::{Membership, NodeId, Status};
-use hubbub_edge::ConnectionBudget;
+use hubbub_edge::{ConnectionBudget, IoWorkers};
 use schema::SlotId;
 use schema::peer::Audience;
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast::Receiver;
 use tokio::time::{Instant, sleep_until, timeout};
+use hubbub_telemetry::health::Health;
 
-use crate::edge::IoWorkers;
-use crate::telemetry::health::Health;
 use balancer::{Balancer, Moves, REPORTED_MIN, Report, choose_target};
 
 const COORDINATOR_SLOT: SlotId = SlotId(0);

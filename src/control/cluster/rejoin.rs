@@ -7,10 +7,12 @@ use cluster::Member;
 use cluster::link::LinkHandler;
 use cluster::member::Error;
 use tokio::time::{Instant, sleep};
+use hubbub_admin::cluster::StandaloneReason;
+use hubbub_config::Config;
 
-use super::{Invites, StandaloneReason, folder, start_without_slots};
-use crate::app::binding::folder::set_removed_identity_aside;
-use crate::config::Config;
+use super::{Invites, start_without_slots};
+use crate::storage::location::cluster_dir;
+use crate::storage::binding::folder::set_removed_identity_aside;
 
 /// The removed member's tasks release the peer port in the background.
 const PORT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,7 +26,7 @@ pub async fn start(
     invites: &Invites,
     chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
-    let folder = folder(&config.node.data_dir);
+    let folder = cluster_dir(&config.node.data_dir);
     let mut removed_at: Option<Instant> = None;
     loop {
         let error = match start_without_slots(config, standalone, slots_and_grant, invites, chat.clone()).await {

@@ -11,9 +11,9 @@ use parking_lot::Mutex;
 use schema::SlotId;
 use store::Records;
 use tokio::sync::{Notify, mpsc};
+use hubbub_admin::cluster::StandaloneReason;
 
-use super::StandaloneReason;
-use crate::app::binding::claim::is_superseded;
+use crate::storage::binding::claim::is_superseded;
 
 /// How long a slot's owner prepares for a handover. The new owner recovers unfinished work from the journal.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -13,6 +13,7 @@ use store::identity::{Claim, ClusterId, StoreIdentity};
 use store::{Expect, Records};
 
 use super::{addresses, cluster_name, folder};
+use crate::storage::{location};
 
 /// Marks a CA that the node created in order to claim a store. Only one from `hubbub cluster init` may replace another's claim.
 const CANDIDATE: &str = "candidate";
@@ -47,7 +48,7 @@ pub async fn claim(records: &dyn Records, folder: &Path, own_address: Option<&st
                 StoreIdentity { claim: Some(claim), ..identity }.write(records, expect).await?;
             }
             (_, None) => {
-                crate::app::data::make_private(folder)?;
+                location::make_private(folder)?;
                 File::create(&candidate).with_context(|| format!("cannot create {}", candidate.display()))?;
                 cluster::member::init(folder)?;
             }

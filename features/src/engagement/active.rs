@@ -4,23 +4,22 @@
 //!
 //! Invariant: no user can be identified in the stored data, or tested for, without the key that only nodes have.
 
-mod days;
-mod engagement;
-mod sketch;
-
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::{Node, now_ms};
 use metrics::{Gauge, gauge};
 use schema::UserId;
+use schema::id::is_canary_id;
 use schema::record::ActiveDay;
 use sha2::{Digest, Sha256};
 use store::locks::NodeMutex;
 use store::{Put, Range, Records, RecordsExt};
 
-use crate::admin::canary::is_canary;
-use days::{Merged, Seen, WINDOWS, day_of, merge};
+use super::days::{Merged, Seen, WINDOWS, day_of, merge};
+use super::sketch::Sketch;
+use crate::platform::host::tick;
+use crate::{Host, now_ms};
 
 /// A killed node loses at most this much activity. Its users reconnect to other nodes and are counted there.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
@@ -28,6 +27,14 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const ATTEMPTS_MAX: usize = 8;
 /// Far more than thirty days of rows under several keys.
 const ROWS_MAX: usize = 512;
+
+/// Estimated numbers of distinct users.
+pub(super) struct ActiveCounts {
+    /// By UTC day, counted from 1970.
+    pub days: BTreeMap<u32, u64>,
+    pub week: u64,
+    pub month: u64,
+}
 
 /// One node's active-user tracker. Clones share their state.
 #[derive(Clone)]
@@ -54,7 +61,7 @@ impl ActiveUserTracker {
 
     /// Costs one short hash and one register update per user, so callers need not deduplicate.
     pub fn record(&self, users: impl IntoIterator<Item = UserId>) {
-        let hashes: Vec<u64> = users.into_iter().filter(|user| !is_canary(*user)).map(|user| self.hash(user)).collect();
+        let hashes: Vec<u64> = users.into_iter().filter(|user| !is_canary_id(user.0)).map(|user| self.hash(user)).collect();
         if !hashes.is_empty() {
             let today = day_of(now_ms());
             let mut seen = self.0.seen.lock();
@@ -63,17 +70,27 @@ impl ActiveUserTracker {
     }
 
     /// Keeps the store and the metrics up to date until it is dropped.
-    pub async fn run(self, node: Node) {
-        let mut ticks = actors::tick::interval(SAVE_INTERVAL);
+    pub async fn run(self, host: Host) {
+        let mut ticks = tick::interval(SAVE_INTERVAL);
         loop {
             ticks.tick().await;
-            self.save_and_expire(node.clock().checked_ms().map_or(0, day_of)).await;
+            self.save_and_expire(host.try_checked_ms().map_or(0, day_of)).await;
         }
     }
 
     /// After a failure, the next call writes the unsaved counts.
     pub async fn save(&self) {
         self.save_and_expire(0).await;
+    }
+
+    pub(super) async fn counts(&self) -> Result<ActiveCounts, store::Error> {
+        self.save().await;
+        let rows = self.0.records.list::<ActiveDay>(Range::all(ActiveDay::partition(), ROWS_MAX)).await?;
+        let hashed_by = self.hash(UserId::default());
+        let own_rows = rows.iter().filter(|(row, _)| row.hashed_by == hashed_by);
+        let days = own_rows.filter_map(|(row, _)| Some((row.day, Sketch::read(&row.registers)?.count()))).collect();
+        let [_, week, month] = merge(&Seen::default(), rows, hashed_by, day_of(now_ms()))?.counts;
+        Ok(ActiveCounts { days, week, month })
     }
 
     /// Deletes old days only if `checked_day` confirms the wall clock's day.

@@ -15,7 +15,7 @@ use store::identity::ClusterId;
 use store::{Expect, Records, RecordsExt, retry_unknown};
 use tokio::time::Instant;
 
-use crate::app::binding::{addresses, claim, cluster_name};
+use crate::storage::binding::{addresses, claim, cluster_name};
 
 /// A token is single-use, so each of several new nodes waits for the next one.
 const RETRY_DELAY: Duration = Duration::from_millis(250);

@@ -1,8 +1,6 @@
 //! Opens a node's store, embedded or shared, and the ephemeral store through which nodes share disposable state.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{Path, PathBuf};
+use std::path::{Path};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,19 +10,21 @@ use schema::future::boxed;
 use schema::record::{Installation, SLOTS};
 use schema::{InstallationId, SlotId};
 use store::embedded::Lock;
-use store::encryption::{Encrypted, Keys, keyring};
+use store::encryption::{Encrypted, Keys};
 use store::ephemeral::{Ephemeral, FallbackEphemeral, Memory, Redis};
 use store::identity::StoreIdentity;
 use store::remote::Secret;
-use store::{Cql, Embedded, Expect, Fenced, Journal, Records, RecordsExt, Remote, RemoteConfig, retry_unknown};
+use store::{Cql, Embedded, Expect, Fenced, Journal, Records, RecordsExt, Remote, retry_unknown};
 use uuid::Uuid;
+use hubbub_admin::AdminHandler;
+use hubbub_admin::maintenance::{FileCheck, Maintenance};
+use hubbub_backup::{Backup, Backups};
+use hubbub_config::{Backend, Config};
+use hubbub_telemetry::health::{Check, Health};
 
-use crate::admin::AdminHandler;
-use crate::admin::maintenance::{FileCheck, Maintenance};
-use crate::app::{binding, cluster, memory};
-use crate::backup::{Backup, Backups};
-use crate::config::{self, Backend, Config};
-use crate::telemetry::health::{Check, Health};
+use super::backend::{open_embedded, open_remote, unlock};
+use super::binding;
+use super::location::{chosen_slots, make_private, store_dir};
 
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -61,11 +61,6 @@ impl Opened {
         let records = Encrypted::new(self.records, keys.clone());
         Self { journal: Arc::new(journal), records: Arc::new(records), keys: Some(keys), ..self }
     }
-}
-
-/// Opens the keyring with the configured master key. It must precede any other write to the store.
-pub async fn unlock(records: &dyn Records, config: &Config) -> anyhow::Result<Option<Arc<Keys>>> {
-    Ok(keyring::open(records, config.encryption.master_key()?.as_ref()).await?.map(Arc::new))
 }
 
 /// Checks that the secret and CA files for the store and Redis are readable.
@@ -151,36 +146,6 @@ pub fn ephemeral(config: &Config, installation: InstallationId, health: &Health)
     let checked = fallback.clone();
     health.note_while("redis", move || checked.check());
     Ok(fallback)
-}
-
-pub fn store_dir(data_dir: &Path) -> PathBuf {
-    data_dir.join("store")
-}
-
-/// Returns `None` unless the backend is the embedded store.
-pub fn embedded_store_dir(config: &Config) -> Option<PathBuf> {
-    (config.store.backend == Backend::Embedded).then(|| store_dir(&config.node.data_dir))
-}
-
-/// Left by an unfinished restore of a release up to 0.5.0, which marked the store's own directory only after copying the files.
-pub(crate) fn restore_marker(data_dir: &Path) -> PathBuf {
-    data_dir.join("restore-unfinished")
-}
-
-pub async fn open_embedded(config: &Config, data_dir: &Path) -> anyhow::Result<Arc<Embedded>> {
-    if restore_marker(data_dir).exists() {
-        bail!("the restore into {} did not finish; restore again, or empty the directory", data_dir.display());
-    }
-    let folder = store_dir(data_dir);
-    let settings = embedded_settings(config);
-    make_private(&folder)?;
-    // Only a repair needs the key here. A node reports an invalid one when it unlocks the data.
-    let master = config.encryption.master_key().ok().flatten();
-    Ok(Arc::new(tokio::task::spawn_blocking(move || Embedded::open_with_key(folder, settings, master.as_ref())).await??))
-}
-
-pub(crate) fn embedded_settings(config: &Config) -> store::EmbeddedConfig {
-    config.store.settings(memory::limit_bytes(&config.limits))
 }
 
 pub fn backup_of(store: &Arc<Embedded>) -> Backup {
@@ -304,22 +269,6 @@ fn shared<S: Journal + Records>(
     }
 }
 
-pub(super) async fn open_remote(settings: &config::Store) -> anyhow::Result<Remote> {
-    let secret = Secret::read(&settings.secret_file)?;
-    let authority = Some(settings.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty());
-    let timeout = Duration::from_millis(settings.call_ms.into());
-    Ok(Remote::open(RemoteConfig { authority, timeout, ..RemoteConfig::new(settings.address.clone(), secret) }).await?)
-}
-
-/// Opens the records without initialising them, so the store may be empty.
-pub async fn open_records(config: &Config) -> anyhow::Result<Arc<dyn Records>> {
-    Ok(match config.store.backend {
-        Backend::Embedded => open_embedded(config, &config.node.data_dir).await?,
-        Backend::Remote => Arc::new(open_remote(&config.store).await?),
-        Backend::Cql => Arc::new(Cql::open(&config.cql.settings(config.store.call_ms)).await?),
-    })
-}
-
 /// A database gets rare, large projection batches, because each statement has a fixed cost.
 pub fn projection_intervals(config: &Config) -> (Duration, Duration) {
     match config.store.backend {
@@ -336,23 +285,8 @@ pub fn projection_pacing(config: &Config) -> Duration {
     }
 }
 
-/// Describes where the data is, for messages to the operator.
-pub fn describe_location(config: &Config) -> String {
-    match config.store.backend {
-        Backend::Embedded => config.node.data_dir.display().to_string(),
-        Backend::Remote => format!("the store process at {}", config.store.address),
-        Backend::Cql => format!("the database at {} (keyspace {})", config.cql.contact_points.join(", "), config.cql.keyspace),
-    }
-}
-
 const BACKUP_OF_STORE_PROCESS: &str =
     "the data is in a store process: run `hubbub backup` on its machine, with node.data_dir set to its --data directory";
-
-/// Creates a directory with mode 0700, as the store does. An existing directory keeps its mode.
-pub(super) fn make_private(folder: &Path) -> anyhow::Result<()> {
-    let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    created.with_context(|| format!("cannot create the data directory {}", folder.display()))
-}
 
 /// Returns the highest grant under which any slot was ever owned. Fencing with a lower epoch reveals the current one, and an epoch without
 /// a grant fences out no owner.
@@ -369,7 +303,7 @@ const NO_GRANT: u64 = 1;
 
 /// The first node creates the installation ID and slot count, and later nodes read them. `hubbub cluster init` overrides `new_slots`.
 async fn installation(records: &impl Records, config: &Config, new_slots: u16) -> anyhow::Result<Installation> {
-    let chosen = cluster::chosen_slots(&config.node.data_dir)?;
+    let chosen = chosen_slots(&config.node.data_dir)?;
     let slots = chosen.as_ref().map_or(new_slots, |(slots, _)| *slots);
     let fresh = Installation { id: InstallationId(Uuid::now_v7()), created_at: actors::now_ms(), slots };
     let read = || retry_unknown(|| records.fetch::<Installation>(Installation::key_of()));
