@@ -6,7 +6,7 @@ import { SecretLink } from '../components/SecretLink';
 import { InviteForm } from '../invites/InviteForm';
 import { InviteList } from '../invites/InviteList';
 import { useManagement } from '../model/api';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
 import { EmailInvitation } from '../notify/EmailInvitation';
 import { t as invitesText } from '../words/features/invites';
 import { SignUpPolicy, useServerSettings } from './SignUpPolicy';
@@ -14,7 +14,7 @@ import { SignUpPolicy, useServerSettings } from './SignUpPolicy';
 export function Invitations(): ReactNode {
   const api = useManagement();
   const settings = useServerSettings();
-  const invites = useLoad('invites', async () => (await api.accountInvites()).invites);
+  const invites = useLive('invites', async () => (await api.accountInvites()).invites);
   const [creating, setCreating] = useState(false);
   return (
     <>

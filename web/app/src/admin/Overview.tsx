@@ -5,7 +5,8 @@ import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { useApi, useManagement } from '../model/api';
 import { agoOf } from '../model/times';
-import { useLoad, type Loaded } from '../model/useLoad';
+import { useLive } from '../model/useLive';
+import type { Loaded } from '../model/useLoad';
 import { numberOf } from '../words';
 import { t as accountsText } from '../words/features/accounts';
 import { t } from '../words/features/overview';
@@ -15,10 +16,10 @@ type Figure = [value: string, needsAttention?: boolean];
 export function Overview(): ReactNode {
   const [moderation, clusterApi] = [useApi(ModerationApi), useApi(ClusterApi)];
   const management = useManagement();
-  const settings = useLoad('', () => management.serverSettings());
-  const activity = useLoad('', () => moderation.engagement());
-  const reports = useLoad('', () => moderation.reports('server', { limit: 1 }));
-  const cluster = useLoad('', () => clusterApi.status());
+  const settings = useLive('', () => management.serverSettings());
+  const activity = useLive('', () => moderation.engagement());
+  const reports = useLive('', () => moderation.reports('server', { limit: 1 }));
+  const cluster = useLive('', () => clusterApi.status());
   return (
     <ul className="grid grid-cols-2 gap-3 lg:grid-cols-3">
       <Card

@@ -1,18 +1,17 @@
 // All accounts on the server: search, administrator rights, disabling and password reset.
 
-import { SecurityApi, type AdminUser, type AdminUsers, type UpdateUser } from '@hubbub/sdk';
+import { SecurityApi, type AdminUser, type UpdateUser } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Tile } from '../components/Avatar';
 import { useConfirm } from '../components/Confirm';
-import { ErrorText } from '../components/Form';
-import { Badge, List, Row, SearchField } from '../components/List';
+import { Badge, List, Pending, Row, SearchField } from '../components/List';
 import { RowMenu } from '../components/Menu';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApi, useManagement } from '../model/api';
 import { useDebounced } from '../model/search';
 import { useApp } from '../model/state';
-import { useLoad } from '../model/useLoad';
-import { toastError, useBusy } from '../rooms/useBusy';
+import { usePages } from '../model/usePages';
+import { toastError } from '../rooms/useBusy';
 import { useDeleteUser } from '../privacy/useDeleteUser';
 import { say } from '../words';
 import { t } from '../words/features/accounts';
@@ -33,38 +32,32 @@ export function Users(): ReactNode {
 
 function Results({ query }: { query: string }): ReactNode {
   const api = useManagement();
-  const first = useLoad(query, () => api.users({ q: query }));
-  const [later, setLater] = useState<AdminUsers[]>([]);
-  const { error, run } = useBusy();
-  const pages = first.data ? [first.data, ...later] : [];
-  const cursor = pages.at(-1)?.cursor;
-  const loadMore = (): void => void run(async () => setLater([...later, await api.users({ q: query, cursor })]));
+  const pages = usePages(query, (cursor) => api.users({ q: query, cursor }), {
+    shows: ({ users }) => users.map(({ id }) => ({ user: id })),
+    // An administrator gets profile signals only from users who share a room.
+    polls: true,
+  });
+  const users = pages.data?.flatMap((page) => page.users) ?? [];
   return (
     <>
-      <List
-        source={first}
-        items={pages.flatMap((page) => page.users)}
-        empty={say('people.unmatched', { query })}
-        onMore={cursor ? loadMore : undefined}
-      >
-        {(user) => <UserRow key={user.id} initial={user} />}
+      <List source={pages} items={users} empty={say('people.unmatched', { query })} onMore={pages.more}>
+        {(user) => <UserRow key={user.id} user={user} onChanged={pages.reload} />}
       </List>
-      <ErrorText>{error}</ErrorText>
+      {pages.data && pages.error !== undefined && <Pending source={pages} />}
     </>
   );
 }
 
-function UserRow({ initial }: { initial: AdminUser }): ReactNode {
+function UserRow({ user, onChanged }: { user: AdminUser; onChanged: () => void }): ReactNode {
   const api = useManagement();
   const security = useApi(SecurityApi);
-  const [user, setUser] = useState(initial);
   const [open, setOpen] = useState<'credentials' | 'reset' | 'disable' | null>(null);
   const close = (): void => setOpen(null);
   const [dialog, confirm] = useConfirm();
   const self = useApp((state) => state.me === user.id);
   const name = user.display || user.name;
   const deletion = useDeleteUser(user.id, name);
-  const update = (changes: UpdateUser): Promise<void> => api.updateUser(user.id, changes).then(setUser);
+  const update = (changes: UpdateUser): Promise<void> => api.updateUser(user.id, changes).then(onChanged);
   const promote = (): void =>
     confirm({
       title: t('users.promoteTitle', { name }),
@@ -78,7 +71,7 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
       text: identityText('reset.text', { name }),
       action: identityText('reset.action'),
       danger: true,
-      onConfirm: () => security.resetTotp(user.id).then(() => setUser({ ...user, has_totp: false })),
+      onConfirm: () => security.resetTotp(user.id).then(onChanged),
     });
   const badges = (
     <>
@@ -121,7 +114,7 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
       {dialog}
       {open === 'credentials' && <CredentialsDialog user={user} onClose={close} />}
       {open === 'reset' && <ResetDialog user={user} onClose={close} />}
-      {open === 'disable' && <DisableDialog user={user} onDisabled={setUser} onClose={close} />}
+      {open === 'disable' && <DisableDialog user={user} onDisabled={onChanged} onClose={close} />}
     </Row>
   );
 }

@@ -4,6 +4,7 @@ import type { SharedDocument } from '@hubbub/sdk/documents';
 import { useState, type ReactNode } from 'react';
 import { Avatar } from '../components/Avatar';
 import { useConfirm } from '../components/Confirm';
+import { BackLink, EmptyState } from '../components/EmptyState';
 import { ErrorText } from '../components/Form';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApp } from '../model/state';
@@ -33,6 +34,16 @@ function Page({ opened }: { opened: OpenDocument }): ReactNode {
   const error = useShared(shared, 'status', () => shared.error);
   const readOnly = !useShared(shared, 'status', () => shared.canEdit) || codeOf(error) === 'not_found';
   const label = status === 'saved' && readOnly ? 'readOnly' : status === 'offline' && hasUnsaved ? 'offlineUnsaved' : status;
+  const isRemoved = useApp(({ greeted, rooms }) => greeted && !rooms[shared.room]);
+  if (isRemoved)
+    return (
+      <>
+        {error && hasUnsaved && <Failure opened={opened} error={error} />}
+        <EmptyState icon="lock" title={say('access.title')} text={t('gone')}>
+          <BackLink />
+        </EmptyState>
+      </>
+    );
   return (
     <>
       <Toolbar opened={opened} readOnly={readOnly} />

@@ -1,10 +1,10 @@
 // A room's documents, refetched when the list changes or the connection returns.
 
-import { DocumentsApi, watchSignal, type DocumentList } from '@hubbub/sdk';
-import { useEffect, useEffectEvent } from 'react';
+import { DocumentsApi, type DocumentList } from '@hubbub/sdk';
 import { useApi } from '../model/api';
-import { useEngine } from '../model/use';
-import { useLoad, type Loaded } from '../model/useLoad';
+import { onSignal } from '../model/liveQuery';
+import { useLive } from '../model/useLive';
+import type { Loaded } from '../model/useLoad';
 
 const starting = new Map<string, Promise<DocumentList>>();
 
@@ -17,11 +17,6 @@ function load(api: DocumentsApi, room: string): Promise<DocumentList> {
 }
 
 export function useDocuments(room: string): Loaded<DocumentList> {
-  const { client } = useEngine();
   const api = useApi(DocumentsApi);
-  const list = useLoad(room, () => load(api, room));
-  const reload = useEffectEvent(list.reload);
-  useEffect(() => client.on('ready', () => reload()), [client]);
-  useEffect(() => watchSignal(client, 'documents', (signal) => signal.room === room && reload()), [client, room]);
-  return list;
+  return useLive(room, () => load(api, room), { on: onSignal('documents', (signal) => signal.room === room) });
 }

@@ -67,7 +67,9 @@ export function LinkList({ links }: { links: SharedLink[] }): ReactNode {
 export default function LinksPanel({ view }: { view: View }): ReactNode {
   const { state, log } = view.room;
   const api = useApi(SearchApi);
-  const pages = usePages(0, (cursor) => api.search(`in:${state.room} has:link`, { type: 'messages', cursor }));
+  const pages = usePages(state.room, (cursor) => api.search(`in:${state.room} has:link`, { type: 'messages', cursor }), {
+    shows: (page) => page.messages.map(({ message }) => message),
+  });
   const links = linksOf(
     log,
     (pages.data ?? []).flatMap((page) => page.messages.map(({ message }) => message)),

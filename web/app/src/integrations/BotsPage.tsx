@@ -9,7 +9,7 @@ import { List, Row } from '../components/List';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApi } from '../model/api';
 import { useEngine } from '../model/use';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
 import { say } from '../words';
 import { t } from '../words/features/integrations';
 import { IncomingWebhooks } from './IncomingWebhooks';
@@ -21,7 +21,7 @@ const PROFILES_PER_REQUEST = 100;
 export function BotsPage(): ReactNode {
   const api = useApi(BotsApi);
   const { rest } = useEngine().client;
-  const bots = useLoad('bots', async () => {
+  const bots = useLive('bots', async () => {
     const ids = (await api.list()).filter((id) => id !== ASSISTANT_USER);
     const profiles: Profile[] = [];
     while (ids.length > 0) profiles.push(...(await rest.profiles(ids.splice(0, PROFILES_PER_REQUEST))));

@@ -4,7 +4,9 @@ import { LaterApi, type Reminder } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { List } from '../components/List';
 import { useApi } from '../model/api';
-import { useLoad, type Loaded } from '../model/useLoad';
+import { onSignal } from '../model/liveQuery';
+import { useLive } from '../model/useLive';
+import type { Loaded } from '../model/useLoad';
 import { t } from '../words/features/later';
 import { ReminderRow } from './ReminderRow';
 import { ScheduledRow } from './ScheduledRow';
@@ -13,15 +15,14 @@ import { useScheduledEditor } from './useScheduledEditor';
 
 const reminderRow = (reminder: Reminder): ReactNode => <ReminderRow key={`${reminder.room}/${reminder.seq}`} reminder={reminder} />;
 
-/** Fetches the list again for display: no signal reports that a reminder's message was edited or deleted. */
-function useFresh<Item>(synced: Item[] | undefined, load: () => Promise<Item[]>): Loaded<Item[]> {
-  const source = useLoad(JSON.stringify(synced ?? null), load);
-  return { ...source, data: source.data ?? synced };
+/** Fetches the list again for display, because the store's copy does not follow the reminders' messages. */
+function useReminders(): Loaded<Reminder[]> {
+  const api = useApi(LaterApi);
+  return useLive('', () => api.reminders(), { on: onSignal('reminders'), shows: (reminders) => reminders });
 }
 
 export function Reminders(): ReactNode {
-  const api = useApi(LaterApi);
-  const source = useFresh(useLater().reminders, () => api.reminders());
+  const source = useReminders();
   return (
     <List source={source} items={source.data ?? []} empty={t('noReminders')}>
       {reminderRow}
@@ -31,7 +32,7 @@ export function Reminders(): ReactNode {
 
 export function Scheduled(): ReactNode {
   const api = useApi(LaterApi);
-  const source = useFresh(useLater().scheduled, () => api.scheduled());
+  const source = useLive('', () => api.scheduled(), { on: onSignal('scheduled') });
   const [editor, edit] = useScheduledEditor();
   return (
     <>
@@ -45,9 +46,8 @@ export function Scheduled(): ReactNode {
 
 /** Failed messages and due reminders. */
 export function NeedsAttention(): ReactNode {
-  const api = useApi(LaterApi);
-  const { scheduled = [], reminders } = useLater();
-  const { data = [] } = useFresh(reminders, () => api.reminders());
+  const { scheduled = [] } = useLater();
+  const { data = [] } = useReminders();
   const [editor, edit] = useScheduledEditor();
   return (
     <>

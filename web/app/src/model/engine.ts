@@ -258,7 +258,6 @@ export class Engine {
     // Signed out meanwhile: the session must not be stored again.
     if (getApp().phase !== 'in') return;
     if (me) this.people.take([me]);
-    setApp({ admin: me?.admin ?? getApp().admin });
     await this.cache.signIn({ user: ready.user, installation: ready.installation, profile: me });
     this.people.want(ready.rooms.flatMap((state) => (state.peer ? [state.peer] : [])));
   }

@@ -1,24 +1,17 @@
 // The moderation state that every room needs. It is part of the first load, so it does not import `ModerationApi`.
 
-import { watchResource, type BlockedUsers, type RoomId, type RoomRight, type UserId } from '@hubbub/sdk';
-import { useEffect, useEffectEvent } from 'react';
+import type { BlockedUsers, RoomId, RoomRight, UserId } from '@hubbub/sdk';
+import { useEffect } from 'react';
 import { create } from 'zustand';
+import { onSignal } from './liveQuery';
 import { setApp, useApp } from './state';
 import { useEngine } from './use';
-
-/** Fetches `path` at each connection, at each server signal of this kind, and when `version` changes. */
-export function useLive(path: string, kind: string, onValue: (value: never) => void, version?: unknown): void {
-  const { client } = useEngine();
-  const connected = useApp((state) => state.connection === 'open');
-  const receive = useEffectEvent(onValue);
-  useEffect(() => {
-    if (!connected) return undefined;
-    return watchResource<never>(client, path, kind, (value) => receive(value));
-  }, [client, connected, path, kind, version]);
-}
+import { useLive } from './useLive';
 
 export function useBlockSync(): void {
-  useLive('/v1/me/blocks', 'blocks', ({ users }: BlockedUsers) => setApp({ blocked: new Set(users) }));
+  const { auth } = useEngine().client;
+  const { data } = useLive('', () => auth.ask<BlockedUsers>('/v1/me/blocks'), { on: onSignal('blocks') });
+  useEffect(() => data && setApp({ blocked: new Set(data.users) }), [data]);
 }
 
 /** The open room, if a block, a sanction, its type or announcement-only mode stops the user from posting there. `PostingGate` sets it. */

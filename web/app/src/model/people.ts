@@ -43,6 +43,7 @@ export class People {
     if (profiles.length === 0) return;
     setApp((was) => ({
       people: { ...was.people, ...Object.fromEntries(profiles.map((profile) => [profile.id, profile])) },
+      admin: profiles.find(({ id }) => id === was.me)?.admin ?? was.admin,
       here: { ...Object.fromEntries(profiles.map(({ id, status, last_seen }) => [id, { status: keep ? status : 'offline', last_seen }])), ...was.here },
     }));
     profiles.forEach(expireStatus);

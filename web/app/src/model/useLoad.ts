@@ -1,4 +1,4 @@
-// Loads data for a screen and discards responses that arrive out of date.
+// Makes a screen's request once, and discards a response that arrives out of date. `useLive` keeps server data current.
 
 import { useEffect, useEffectEvent, useState } from 'react';
 

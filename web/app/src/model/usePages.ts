@@ -1,6 +1,7 @@
-// Loads a paginated list page by page.
+// Loads a paginated list page by page, and keeps the loaded pages current.
 
-import { useEffect, useEffectEvent, useState } from 'react';
+import { useRef } from 'react';
+import { useLive, type LiveOptions } from './useLive';
 import type { Loaded } from './useLoad';
 
 export interface Pages<Page> extends Loaded<Page[]> {
@@ -8,34 +9,26 @@ export interface Pages<Page> extends Loaded<Page[]> {
   more?: () => void;
 }
 
-interface Result<Page> {
-  version: string;
-  data?: Page[];
-  error?: unknown;
-}
-
-/** A new `revision` fetches the loaded pages again while they stay visible. For another list, remount the component. */
-export function usePages<Page extends { cursor?: string }>(revision: number, fetchPage: (cursor?: string) => Promise<Page>): Pages<Page> {
-  const [wanted, setWanted] = useState(1);
-  const [attempt, setAttempt] = useState(0);
-  const [result, setResult] = useState<Result<Page>>({ version: '' });
-  const load = useEffectEvent(async (version: string, count: number): Promise<Result<Page>> => {
-    const data = result.version === version ? [...(result.data ?? [])] : [];
-    try {
-      while (data.length === 0 || (data.length < count && data.at(-1)?.cursor)) data.push(await fetchPage(data.at(-1)?.cursor));
-      return { version, data };
-    } catch (error) {
-      return { ...result, error };
+/** Like `useLive`. `options.shows` gets one page. */
+export function usePages<Page extends { cursor?: string }>(
+  key: string,
+  fetchPage: (cursor?: string) => Promise<Page>,
+  { shows, ...options }: LiveOptions<Page> = {},
+): Pages<Page> {
+  const wanted = useRef({ key, count: 1 });
+  const load = async (current: Page[] = []): Promise<Page[]> => {
+    if (wanted.current.key !== key) wanted.current = { key, count: 1 };
+    const pages = [...current];
+    while (pages.length === 0 || (pages.length < wanted.current.count && pages.at(-1)?.cursor)) {
+      pages.push(await fetchPage(pages.at(-1)?.cursor));
     }
-  });
-  useEffect(() => {
-    let current = true;
-    void load(`${revision} ${attempt}`, wanted).then((loaded) => current && setResult(loaded));
-    return () => {
-      current = false;
-    };
-  }, [revision, attempt, wanted]);
-  const { data, error } = result;
-  const more = data?.at(-1)?.cursor && !error ? (): void => setWanted(data.length + 1) : undefined;
-  return { data, error, more, reload: () => setAttempt((count) => count + 1) };
+    return pages;
+  };
+  const { data, error, reload, extend } = useLive(key, load, { ...options, shows: shows && ((pages) => pages.flatMap(shows)) });
+  const more = (count: number): void => {
+    if (wanted.current.count === count) return;
+    wanted.current.count = count;
+    extend();
+  };
+  return { data, error, reload, more: data?.at(-1)?.cursor && !error ? () => more(data.length + 1) : undefined };
 }

@@ -12,10 +12,10 @@ import { searchKey } from '../model/fold';
 import { useDebounced } from '../model/search';
 import { getApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { usePages } from '../model/usePages';
 import { t } from '../words/features/audit';
 import { t as adminText } from '../words/features/moderation-admin';
 import { AuditRow, type Names } from './AuditRow';
-import { usePages } from './usePages';
 
 /** The server matches these against part of an action's name. */
 const KINDS = ['', 'member', 'invit', 'sanction', 'report', 'rule', 'delete'] as const;
@@ -32,12 +32,13 @@ export function AuditLog({ scope }: { scope: ModerationScope }): ReactNode {
   const [query, setQuery] = useState('');
   const [action, setAction] = useState('');
   const filter = useDebounced(query.trim());
-  const { first, pages, more } = usePages(`${scope} ${action} ${filter}`, async (cursor): Promise<AuditEntries & { name?: string }> => {
+  const log = usePages(`${scope} ${action} ${filter}`, async (cursor): Promise<AuditEntries & { name?: string }> => {
     const [involving, name] = (filter && (await resolve(engine, filter, scope))) || [];
     return filter && !involving
       ? { entries: [] }
       : { ...(await api.auditLog(scope, { action: ALTERNATIVES[action] ?? action, involving, cursor })), name };
   });
+  const pages = log.data ?? [];
   const names: Names = new Map(pages.flatMap((page) => Object.entries(page.names ?? {})));
   return (
     <>
@@ -51,12 +52,12 @@ export function AuditLog({ scope }: { scope: ModerationScope }): ReactNode {
           ))}
         </select>
       </div>
-      {first.data?.name && (
+      {pages[0]?.name && (
         <p role="status" className="text-sm text-ink-2">
-          {t('involving', { name: first.data.name })}
+          {t('involving', { name: pages[0].name })}
         </p>
       )}
-      <List source={first} items={pages.flatMap((page) => page.entries)} empty={adminText('audit.empty')} onMore={more}>
+      <List source={log} items={pages.flatMap((page) => page.entries)} empty={adminText('audit.empty')} onMore={log.more}>
         {(entry) => <AuditRow key={entry.id} entry={entry} names={names} />}
       </List>
     </>

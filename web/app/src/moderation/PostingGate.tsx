@@ -2,16 +2,21 @@
 
 import type { PostingStatus, RoomState } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
-import { useClosedRoom, useDenials, useIsBlocked, useLive } from '../model/moderation';
-import { useIsDisabled } from '../model/use';
+import { onSignal } from '../model/liveQuery';
+import { useClosedRoom, useDenials, useIsBlocked } from '../model/moderation';
+import { useEngine, useIsDisabled } from '../model/use';
+import { useLive } from '../model/useLive';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
 
 const PostingNotice = lazy(() => import('./PostingNotice'));
 
 export function PostingGate({ room, children }: { room: RoomState; children: ReactNode }): ReactNode {
-  const [status, setStatus] = useState<PostingStatus | null>(null);
-  useLive(`/v1/rooms/${room.room}/posting`, 'posting', (value: PostingStatus) => setStatus(value), room.role);
+  const { auth } = useEngine().client;
+  const load = (): Promise<PostingStatus> => auth.ask(`/v1/rooms/${room.room}/posting`);
+  const { data } = useLive(room.room, load, { on: onSignal('posting'), version: room.role });
+  const [expired, setExpired] = useState<PostingStatus>();
+  const status = data && data === expired ? { ...data, sanction: undefined } : (data ?? null);
   const blocked = useIsBlocked(room.peer);
   const isPeerDisabled = useIsDisabled(room.peer);
   const limits = status?.exempt ? undefined : status?.limits;
@@ -27,7 +32,7 @@ export function PostingGate({ room, children }: { room: RoomState; children: Rea
             status={status}
             blocked={blocked ? room.peer : undefined}
             isPeerDisabled={isPeerDisabled}
-            onExpired={() => setStatus(status && { ...status, sanction: undefined })}
+            onExpired={() => setExpired(data)}
           />
         </Boundary>
       )}

@@ -8,16 +8,17 @@ import {
   type ModerationScope,
   type ReportOutcome,
 } from '@hubbub/sdk';
-import { useEffect, useEffectEvent, useState, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { ErrorText } from '../components/Form';
 import { Badge, List, Pending } from '../components/List';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApi } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { canResolve } from '../model/permissions';
 import { useApp } from '../model/state';
 import { agoOf } from '../model/times';
-import { useEngine } from '../model/use';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
+import { usePages } from '../model/usePages';
 import { useBusy } from '../rooms/useBusy';
 import { t as encryptionText } from '../words/features/e2ee';
 import { t as common } from '../words/features/moderation';
@@ -25,10 +26,9 @@ import { t } from '../words/features/moderation-admin';
 import { translateNodes } from '../words/translateNodes';
 import { CurrentProfile } from './CurrentProfile';
 import { SanctionDialog } from './dialogs';
-import { onNewReport, setOpenReports } from './openReports';
+import { setOpenReports } from './openReports';
 import { ClearProfileDialog } from './profileDialogs';
 import { SourceText } from './SourceText';
-import { usePages } from './usePages';
 
 const NO_ROOM = '00000000-0000-0000-0000-000000000000';
 
@@ -41,23 +41,21 @@ function subjectOf({ room, seq, context_to: contextTo, reporters }: MessageRepor
 
 export function ReportQueue({ scope, resolved }: { scope: ModerationScope; resolved: boolean }): ReactNode {
   const api = useApi(ModerationApi);
-  const { first, pages, more } = usePages(`${scope} ${resolved}`, (cursor) => api.reports(scope, { resolved, cursor, limit: 10 }));
-  const rules = useLoad(scope, () => api.rules(scope));
-  const { client } = useEngine();
-  useEffect(() => first.data && setOpenReports(scope, first.data.open), [scope, first.data]);
-  // A reload would drop the later pages that the moderator is reading.
-  const onReport = useEffectEvent((reported: ModerationScope) => reported === scope && pages.length <= 1 && first.reload());
-  useEffect(() => onNewReport(client, (reported) => onReport(reported)), [client]);
+  const on = onSignal('reports', ({ data }) => data === scope);
+  const pages = usePages(`${scope} ${resolved}`, (cursor) => api.reports(scope, { resolved, cursor, limit: 10 }), { on, polls: true });
+  const rules = useLive(scope, () => api.rules(scope));
+  const first = pages.data?.[0];
+  useEffect(() => first && setOpenReports(scope, first.open), [scope, first]);
   return (
     <>
       <div className="flex items-center justify-between gap-2 text-sm text-ink-2">
-        <span>{first.data && t('reports.open', { total: first.data.open })}</span>
-        <button type="button" className="btn btn-quiet" onClick={first.reload}>
+        <span>{first && t('reports.open', { total: first.open })}</span>
+        <button type="button" className="btn btn-quiet" onClick={pages.reload}>
           {t('refresh')}
         </button>
       </div>
-      <List source={first} items={pages.flatMap((page) => page.reports)} empty={t('reports.empty')} onMore={more}>
-        {(report) => <ReportCard key={report.id} report={report} rules={rules.data ?? []} onResolved={first.reload} />}
+      <List source={pages} items={pages.data?.flatMap((page) => page.reports) ?? []} empty={t('reports.empty')} onMore={pages.more}>
+        {(report) => <ReportCard key={report.id} report={report} rules={rules.data ?? []} onResolved={pages.reload} />}
       </List>
     </>
   );
@@ -65,7 +63,12 @@ export function ReportQueue({ scope, resolved }: { scope: ModerationScope; resol
 
 function ReportCard({ report, rules, onResolved }: { report: MessageReport; rules: ModerationRule[]; onResolved: () => void }): ReactNode {
   const api = useApi(ModerationApi);
-  const context = useLoad(`${report.id} ${report.reporters.length}`, () => api.reportContext(report.id));
+  const context = useLive(report.id, () => api.reportContext(report.id), {
+    version: report.reporters.length,
+    shows: ({ messages }) => [{ user: report.author }, ...messages.map(({ seq, user }) => ({ room: report.room, seq, user }))],
+    // An erasure removes the report's copy of the text some time after the message.
+    polls: true,
+  });
   const [sanctioning, setSanctioning] = useState(false);
   const [clearing, setClearing] = useState(false);
   const subject = subjectOf(report);

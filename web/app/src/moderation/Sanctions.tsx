@@ -8,14 +8,14 @@ import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApi } from '../model/api';
 import { exactOf } from '../model/times';
 import { usePerson } from '../model/use';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
 import { toastError } from '../rooms/useBusy';
 import { t } from '../words/features/moderation';
 import { RoomLabel } from './RoomLabel';
 
 export function Sanctions({ scope }: { scope: ModerationScope }): ReactNode {
   const api = useApi(ModerationApi);
-  const sanctions = useLoad(scope, () => api.sanctions(scope));
+  const sanctions = useLive(scope, () => api.sanctions(scope), { polls: true });
   const lift = ({ channel, user }: Sanction): void =>
     void api
       .liftSanction(channel ?? scope, user)

@@ -1,6 +1,6 @@
 // The number of open reports in each queue that the user moderates.
 
-import { ModerationApi, watchSignal, type Client, type ModerationScope } from '@hubbub/sdk';
+import { ModerationApi, watchSignal, type ModerationScope } from '@hubbub/sdk';
 import { useEffect } from 'react';
 import { create } from 'zustand';
 import { useApi } from '../model/api';
@@ -14,10 +14,6 @@ const PRELOADED_MAX = 20;
 const useCounts = create<Readonly<Record<ModerationScope, number>>>(() => ({}));
 
 export const setOpenReports = (scope: ModerationScope, open: number): void => useCounts.setState({ [scope]: open });
-
-/** Returns a function that stops listening. */
-export const onNewReport = (client: Client, listener: (scope: ModerationScope) => void): (() => void) =>
-  watchSignal(client, 'reports', ({ data }) => listener(data));
 
 function moderatedScopes({ admin, rooms }: State): ModerationScope[] {
   const workspaces = Object.values(rooms).filter(({ state }) => state.kind === 'workspace' && canManage(state));
@@ -41,7 +37,7 @@ export function useOpenReports(): [scope: ModerationScope, open: number][] {
       if (page && latest.get(scope) === request) setOpenReports(scope, page.open);
     };
     for (const scope of scopes.split(',', PRELOADED_MAX)) void count(scope);
-    const stop = onNewReport(client, (scope) => void count(scope));
+    const stop = watchSignal(client, 'reports', ({ data }) => void count(data));
     return () => {
       stop();
       latest.clear();

@@ -2,29 +2,29 @@
 
 import { NotificationsApi, type ActivityItem, type ActivityKind, type ActivityPage } from '@hubbub/sdk';
 import { isPageSeen } from '@hubbub/sdk/browser';
-import { useEffect, useEffectEvent, useRef, type ReactNode } from 'react';
+import { useEffect, useRef, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Avatar } from '../components/Avatar';
-import { Badge, List } from '../components/List';
+import { Badge } from '../components/List';
 import { NeedsAttention, Reminders, Scheduled } from '../later/lists';
 import { useAttentionCount } from '../later/store';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { expand, mayHaveShortcode, useShortcodes } from '../markdown/emoji';
 import { useApi } from '../model/api';
+import { filledPage } from '../model/filledPage';
+import { onSignal } from '../model/liveQuery';
 import { roomLabel } from '../model/names';
 import { useUnreadActivity } from '../model/roomPreferences';
 import { useApp } from '../model/state';
 import { briefOf } from '../model/times';
-import { useLoad } from '../model/useLoad';
-import { savedPosition } from '../search/resultPosition';
-import { ResultPage } from '../search/results';
+import { usePages } from '../model/usePages';
+import { ResultList, ResultPage } from '../search/results';
 import { say } from '../words';
 import { t } from '../words/features/notify';
 import { translateNodes } from '../words/translateNodes';
 import { keywordIn } from './keywords';
 import { useKeywords } from './preferences';
 
-const PAGE_SIZE = 50;
 const KINDS = ['mention', 'reply', 'reaction'] as const;
 const TABS = ['all', ...KINDS, 'reminders', 'scheduled'] as const;
 
@@ -55,47 +55,34 @@ export default function Activity({ page }: { page?: string }): ReactNode {
 
 function Entries({ kind, hideIfEmpty }: { kind?: ActivityKind; hideIfEmpty: boolean }): ReactNode {
   const api = useApi(NotificationsApi);
-  const wanted = useRef(savedPosition().rows ?? PAGE_SIZE);
   // Entries stay marked as new until the user leaves the page.
   const wereUnread = useRef(new Set<number>());
-  const source = useLoad('activity', async (): Promise<ActivityPage> => {
-    const { items, cursor } = await loadAtLeast(api, kind, wanted.current);
+  const fetchPage = async (from?: string): Promise<ActivityPage> => {
+    const { items, cursor } = await filledPage((after) => api.activity({ kind, cursor: after }), from);
     for (const { at, unread } of items) if (unread) wereUnread.current.add(at);
-    if (!kind && items[0] && items.some(({ unread }) => unread) && isPageSeen()) api.markActivityRead(items[0].at).catch(() => undefined);
+    const newest = !kind && !from && items.some(({ unread }) => unread) && items[0];
+    if (newest && isPageSeen()) api.markActivityRead(newest.at).catch(() => undefined);
     return { cursor, items: items.map((item) => ({ ...item, unread: wereUnread.current.has(item.at) })) };
-  });
-  const refresh = useEffectEvent(() => {
-    if (useUnreadActivity.getState().count > 0) source.reload();
-  });
-  useEffect(() => {
-    const listener = (): void => refresh();
-    const stop = useUnreadActivity.subscribe(listener);
-    addEventListener('focus', listener);
-    return () => {
-      stop();
-      removeEventListener('focus', listener);
-    };
-  }, []);
-  const more = (): void => {
-    wanted.current = (source.data?.items.length ?? 0) + PAGE_SIZE;
-    source.reload();
   };
-  if (hideIfEmpty && source.data?.items.length === 0) return null;
+  const pages = usePages('', fetchPage, {
+    on: onSignal('notify.activity'),
+    shows: ({ items }) => items.map(({ room, seq, actor }) => ({ room, seq, user: actor })),
+  });
+  const { reload } = pages;
+  useEffect(() => {
+    const markRead = (): void => {
+      if (useUnreadActivity.getState().count > 0) reload();
+    };
+    addEventListener('focus', markRead);
+    return () => removeEventListener('focus', markRead);
+  }, [reload]);
+  const items = pages.data?.flatMap((page) => page.items);
+  if (hideIfEmpty && items?.length === 0) return null;
   return (
-    <List source={source} items={source.data?.items ?? []} empty={t('activity.empty')} onMore={source.data?.cursor ? more : undefined}>
+    <ResultList pages={pages} items={items ?? []} empty={t('activity.empty')}>
       {(item) => <Entry key={`${item.room} ${item.seq} ${item.kind} ${item.actor} ${item.emoji}`} item={item} />}
-    </List>
+    </ResultList>
   );
-}
-
-async function loadAtLeast(api: NotificationsApi, kind: ActivityKind | undefined, count: number): Promise<ActivityPage> {
-  const all = await api.activity({ kind });
-  while (all.cursor && all.items.length < count) {
-    const page = await api.activity({ kind, cursor: all.cursor });
-    all.items.push(...page.items);
-    all.cursor = page.cursor;
-  }
-  return all;
 }
 
 function Entry({ item }: { item: ActivityItem }): ReactNode {

@@ -53,7 +53,9 @@ export function announceCall(client: Client, room: RoomId, caller: UserId, ring:
     stopRinging = ring();
     if (notification) void showLocally({ type: 'call', room, seq: 0, title });
   };
-  new NotificationsApi(client.auth.ask).alert(room, { kind: 'call', seq: 0, caller, notification }).then(start, () => start({ show: true }));
+  new NotificationsApi(client.auth.ask)
+    .alert(room, { kind: 'call', seq: 0, caller, notification })
+    .then(start, () => start({ show: true }));
   return () => {
     isOver = true;
     stopRinging?.();

@@ -1,30 +1,27 @@
 // The administrator's list of deleted accounts.
 
-import { PrivacyApi, type ErasureReceipts } from '@hubbub/sdk';
-import { useState, type ReactNode } from 'react';
+import { PrivacyApi } from '@hubbub/sdk';
+import { type ReactNode } from 'react';
 import { Link } from 'wouter';
-import { ErrorText } from '../components/Form';
 import { Icon } from '../components/Icon';
-import { Badge, List, Row } from '../components/List';
+import { Badge, List, Pending, Row } from '../components/List';
 import { useApi } from '../model/api';
 import { clockOf, dayOf } from '../model/times';
-import { useLoad } from '../model/useLoad';
-import { useBusy } from '../rooms/useBusy';
+import { usePages } from '../model/usePages';
 import { t } from '../words/features/privacy';
 import { usePolling } from '../model/usePolling';
 
 export function Erasures(): ReactNode {
   const api = useApi(PrivacyApi);
-  const first = useLoad('erasures', () => api.erasures());
-  const [later, setLater] = useState<ErasureReceipts[]>([]);
-  const { error, run } = useBusy();
-  usePolling(first, first.data?.erasures.some(({ stage }) => stage !== 'done') ?? false);
-  const pages = first.data ? [first.data, ...later] : [];
-  const cursor = pages.at(-1)?.cursor;
-  const loadMore = (): void => void run(async () => setLater([...later, await api.erasures({ cursor })]));
+  const pages = usePages('', (cursor) => api.erasures({ cursor }));
+  const erasures = pages.data?.flatMap((page) => page.erasures) ?? [];
+  usePolling(
+    pages,
+    erasures.some(({ stage }) => stage !== 'done'),
+  );
   return (
     <>
-      <List source={first} items={pages.flatMap((page) => page.erasures)} empty={t('noErasures')} onMore={cursor ? loadMore : undefined}>
+      <List source={pages} items={erasures} empty={t('noErasures')} onMore={pages.more}>
         {({ user, stage, receipt, requested_at: at, requested_by: by }) => (
           <Row
             key={user}
@@ -39,7 +36,7 @@ export function Erasures(): ReactNode {
           </Row>
         )}
       </List>
-      <ErrorText>{error}</ErrorText>
+      {pages.data && pages.error !== undefined && <Pending source={pages} />}
     </>
   );
 }

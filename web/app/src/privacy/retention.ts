@@ -1,11 +1,11 @@
 // Loads a room's retention policy, and formats its durations.
 
-import { PrivacyApi, watchSignal, type RetentionPolicy, type RoomId } from '@hubbub/sdk';
-import { useEffect, useEffectEvent } from 'react';
+import { PrivacyApi, type RetentionPolicy, type RoomId } from '@hubbub/sdk';
 import { useApi } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { getApp } from '../model/state';
-import { useEngine } from '../model/use';
-import { useLoad, type Loaded } from '../model/useLoad';
+import { useLive } from '../model/useLive';
+import type { Loaded } from '../model/useLoad';
 import { spoken } from '../words';
 
 export const DAY = 86_400;
@@ -19,19 +19,8 @@ export function durationOf(seconds: number): string {
   );
 }
 
-/** Reloads after each change and each reconnect. The data is null until the client has connected. */
-export function useRetention(room: RoomId): Loaded<RetentionPolicy | null> {
-  const { client } = useEngine();
+export function useRetention(room: RoomId): Loaded<RetentionPolicy> {
   const api = useApi(PrivacyApi);
-  const policy = useLoad(room, () => (getApp().greeted ? api.retention(room) : Promise.resolve(null)));
-  const reload = useEffectEvent(policy.reload);
-  useEffect(() => client.on('ready', () => reload()), [client]);
-  useEffect(
-    () =>
-      watchSignal(client, 'retention', (signal) => {
-        if ([room, getApp().rooms[room]?.state.settings.workspace].includes(signal.room)) reload();
-      }),
-    [client, room],
-  );
-  return policy;
+  const on = onSignal('retention', (signal) => [room, getApp().rooms[room]?.state.settings.workspace].includes(signal.room));
+  return useLive(room, () => api.retention(room), { on });
 }

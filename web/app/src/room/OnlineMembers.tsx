@@ -22,14 +22,17 @@ export function OnlineMembers({ view }: { view: View }): ReactNode {
   const { room } = view.room.state;
   // A large room's count changes all the time, so its list is not fetched again at each change.
   const revision = useApp((state) => (isLarge(view.room.state) ? 0 : (state.online[room] ?? 0)));
-  const pages = usePages(revision, (from) =>
-    filledPage(async (after) => {
-      const { users, cursor } = await api.online(room, after);
-      const items = users.map(({ user }) => user);
-      people.want(items);
-      setApp(({ here }) => ({ here: { ...here, ...Object.fromEntries(users.map(({ user, ...status }) => [user, status])) } }));
-      return { items, cursor };
-    }, from),
+  const pages = usePages(
+    room,
+    (from) =>
+      filledPage(async (after) => {
+        const { users, cursor } = await api.online(room, after);
+        const items = users.map(({ user }) => user);
+        people.want(items);
+        setApp(({ here }) => ({ here: { ...here, ...Object.fromEntries(users.map(({ user, ...status }) => [user, status])) } }));
+        return { items, cursor };
+      }, from),
+    { version: revision, shows: ({ items }) => items.map((user) => ({ room, user })) },
   );
   const users = pages.data?.flatMap(({ items }) => items);
   const roleOf = useRoles(room, users ?? []);

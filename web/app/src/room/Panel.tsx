@@ -46,6 +46,7 @@ function Pins({ view }: { view: View }) {
   useToday();
   const connected = useApp((state) => state.connection === 'open');
   const { pinned, state } = usePins(view.room);
+  const blocked = useApp((app) => app.blocked);
   const empty = <div className="px-6 py-10 text-center"><span className="mx-auto flex size-12 items-center justify-center rounded-2xl bg-accent-soft text-accent-text"><Icon name="pin" size={22} /></span><p className="mt-3 font-semibold">{say('pins.empty')}</p><p className="mt-1 text-sm text-ink-2">{say('pins.emptyHint')}</p></div>;
   return (
     <>
@@ -57,7 +58,7 @@ function Pins({ view }: { view: View }) {
           <li key={event.seq}>
             <button type="button" data-pin={event.seq} className="w-full rounded-lg p-2.5 text-start text-sm hover:bg-hover" onClick={() => actions.jump(event.seq)}>
               <span className="flex items-baseline gap-2"><b className="truncate font-semibold"><ProfileTrigger user={event.user} nested /></b><span className="text-xs text-ink-3">{briefOf(timeOf(event))}</span></span>
-              <span dir="auto" className="line-clamp-3 text-start"><Preview room={event.room} seq={event.seq} {...content} /></span>
+              <span dir="auto" className="line-clamp-3 text-start">{blocked.has(event.user) ? <i className="text-ink-2">{say('message.blocked')}</i> : <Preview room={event.room} seq={event.seq} {...content} />}</span>
             </button>
           </li>
         ))}

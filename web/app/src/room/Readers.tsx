@@ -21,7 +21,7 @@ export default function Readers({ room, event }: { room: Room; event: Event }): 
   const large = isLarge(room.state);
   const reached = ({ user, seq, delivered }: ReceiptEntry): boolean =>
     user !== event.user && user !== me && Math.max(seq, delivered) >= event.seq && !(event.seq < seq && isJoinMarker(room.log, user, seq));
-  const pages = usePages(0, (from) =>
+  const pages = usePages('', (from) =>
     filledPage(async (after) => {
       const { receipts, cursor } = await client.rest.receipts(event.room, after);
       if (!large) client.rooms.setReceipts(event.room, receipts);

@@ -8,7 +8,8 @@ import { isLarge } from '../model/receipts';
 import { queryKey, rankPerson, useDebounced } from '../model/search';
 import { useApp, type State } from '../model/state';
 import { useEngine } from '../model/use';
-import { useLoad, type Loaded } from '../model/useLoad';
+import { useLive } from '../model/useLive';
+import type { Loaded } from '../model/useLoad';
 import { useRoles } from '../model/useRoles';
 import { spoken } from '../words';
 
@@ -26,7 +27,9 @@ export function useMemberList(state: RoomState, query: string, here: State['here
   const large = isLarge(state);
   const typed = query.trim();
   const settled = useDebounced(typed);
-  const found = useLoad(`${room} ${large && settled}`, async () => (large && settled ? members.search(room, settled) : []));
+  const found = useLive(`${room} ${large && settled}`, async () => (large && settled ? members.search(room, settled) : []), {
+    shows: (users) => users.map((user) => ({ room, user })),
+  });
   // A reconnect replaces the known members with the first page, which may lack the matches.
   useRoles(room, found.data ?? []);
   const [pageError, setPageError] = useState<unknown>();

@@ -10,7 +10,7 @@ import { visibleChannels } from '../model/channels';
 import { canCreateChannel } from '../model/permissions';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
 import { say } from '../words';
 import { ChannelList } from './ChannelList';
 import { useBusy } from './useBusy';
@@ -23,7 +23,7 @@ export function Browse({ workspace, onClose, onNew }: { workspace: string; onClo
   const { client } = useEngine();
   const [, go] = useLocation();
   const canCreate = useApp((state) => canCreateChannel(state.rooms[workspace]?.state));
-  const channels = useLoad(workspace, () => visibleChannels(client, workspace));
+  const channels = useLive(workspace, () => visibleChannels(client, workspace));
   const [query, setQuery] = useState('');
   const { busy, error, run } = useBusy();
   const refresh = useEffectEvent(channels.reload);

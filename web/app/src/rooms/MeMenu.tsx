@@ -6,7 +6,7 @@ import { Avatar, Dot } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { Popover } from '../components/Popover';
 import { useApp } from '../model/state';
-import { useEngine, useFreshProfile, usePerson } from '../model/use';
+import { useEngine, useFreshProfile, useHere, usePerson } from '../model/use';
 import { useSignOut } from '../unsent/useSignOut';
 import type { Open } from './dialogs';
 import { say } from '../words';
@@ -18,7 +18,7 @@ export function MeMenu({ anchor, onClose, onOpen }: { anchor: DOMRect; onClose: 
   const me = useApp((state) => state.me);
   const [, go] = useLocation();
   const profile = useFreshProfile(me);
-  const seen = useApp((state) => state.here[me]?.status ?? 'online');
+  const seen = useHere(me)?.status ?? 'online';
   // Whoever looks at this is here: offline to others is what they chose.
   const now = seen === 'offline' ? 'invisible' : seen;
   const name = usePerson(me);

@@ -5,16 +5,24 @@ import type { ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { roomName } from '../model/names';
+import type { Subject } from '../model/outdated';
 import { useApp } from '../model/state';
 import { briefOf } from '../model/times';
 import { usePages } from '../model/usePages';
 import { t } from '../words/features/documents';
 import { ResultList } from './results';
 
+export const roomsOf = (hits: DocumentHit[]): Subject[] => hits.map(({ document }) => ({ room: document.room }));
+
 export function DocumentMatches({ query, revision }: { query: string; revision: number }): ReactNode {
   const api = useApi(DocumentsApi);
-  const pages = usePages(revision, (cursor) => api.search(query, cursor));
+  const pages = usePages('', (cursor) => api.search(query, cursor), {
+    version: revision,
+    on: onSignal('documents'),
+    shows: ({ hits }) => roomsOf(hits),
+  });
   return (
     <ResultList pages={pages} items={pages.data?.flatMap((page) => page.hits) ?? []} empty={t('noResults')}>
       {(hit) => <DocumentResult key={hit.document.id} {...hit} />}

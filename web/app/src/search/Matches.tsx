@@ -1,6 +1,14 @@
 // The results of one search: users and rooms, then messages with their matches highlighted.
 
-import { DocumentsApi, SearchApi, type ChannelPreview, type SearchHit, type SearchOptions, type SearchResults } from '@hubbub/sdk';
+import {
+  DocumentsApi,
+  SearchApi,
+  type ChannelPreview,
+  type DocumentHit,
+  type SearchHit,
+  type SearchOptions,
+  type SearchResults,
+} from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Avatar } from '../components/Avatar';
@@ -9,16 +17,18 @@ import { Badge } from '../components/List';
 import { expand, mayHaveShortcode, useShortcodes } from '../markdown/emoji';
 import { usePlain } from '../markdown/usePlain';
 import { useApi, useManagement } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { personName } from '../model/names';
+import type { Subject } from '../model/outdated';
 import { useApp } from '../model/state';
 import { openDirectRoom } from '../model/direct';
 import { useEngine } from '../model/use';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
 import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
 import { t } from '../words/features/search';
 import { t as filterText } from '../words/features/search-filters';
-import { DocumentResult } from './DocumentMatches';
+import { DocumentResult, roomsOf } from './DocumentMatches';
 import { excerpt } from './excerpt';
 import { IndexNotice } from './IndexNotice';
 import { MessageResult, ResultList } from './results';
@@ -26,13 +36,20 @@ import { MessageResult, ResultList } from './results';
 /** Users, rooms and documents shown above messages. */
 const PREVIEW_MAX = 3;
 
+const subjectsIn = ({ messages, users, rooms }: SearchResults): Subject[] => [
+  ...messages.map(({ message }) => message),
+  ...users.map(({ id }) => ({ user: id })),
+  ...rooms,
+];
+
 export function Matches({ query, options, revision }: { query: string; options: SearchOptions; revision: number }): ReactNode {
   const { type } = options;
   const api = useApi(SearchApi);
-  const pages = usePages(revision, (cursor) => api.search(query, { ...options, cursor }));
+  const pages = usePages('', (cursor) => api.search(query, { ...options, cursor }), { version: revision, shows: subjectsIn });
   const preview = usePreviews();
   const documentsApi = useApi(DocumentsApi);
-  const documents = useLoad(String(revision), async () => (type === 'all' ? (await documentsApi.search(query)).hits : [])).data ?? [];
+  const searchDocuments = async (): Promise<DocumentHit[]> => (type === 'all' ? (await documentsApi.search(query)).hits : []);
+  const documents = useLive('', searchDocuments, { version: revision, on: onSignal('documents'), shows: roomsOf }).data ?? [];
   const first = pages.data?.[0];
   const hits = pages.data?.flatMap((page) => page.messages) ?? [];
   const hasNames = first !== undefined && first.users.length + first.rooms.length > 0;
@@ -72,7 +89,7 @@ function usePreviews(): Preview {
 function Hit({ hit, preview }: { hit: SearchHit; preview: Preview }): ReactNode {
   const { room, seq } = hit.message;
   const isKnown = useApp((state) => room in state.rooms);
-  const channel = useLoad(String(isKnown), async () => (isKnown ? undefined : preview(room))).data;
+  const channel = useLive(String(isKnown), async () => (isKnown ? undefined : preview(room))).data;
   const isArchived = channel?.settings.archived === true;
   const place = channel && (
     <>

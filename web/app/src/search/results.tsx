@@ -94,6 +94,7 @@ export function ReplyLine({ message }: { message: CurrentMessage }): ReactNode {
 
 export function MessageResult({ href, room, message, snippet, place, footer, action }: MessageResultProps): ReactNode {
   const text = usePlain({ text: useForwardedText(room, message?.seq, message?.text ?? ''), imported: false });
+  const isBlocked = useIsBlocked(message?.user);
   const where = useApp(
     ({ rooms: { [room]: known }, people, members, me }) =>
       known && (known.state.kind === 'channel' ? '#' : '') + roomName(known, people, members[room], me),
@@ -124,13 +125,13 @@ export function MessageResult({ href, room, message, snippet, place, footer, act
             )}
           </span>
           <span dir="auto" className={`wrap-anywhere ${snippet ? 'block' : 'line-clamp-3'}`}>
-            {message ? (
+            {message && !isBlocked ? (
               (snippet ?? (isEncrypted(room) ? <DecryptedLine {...message} /> : text))
             ) : (
-              <i className="text-ink-2">{t('rootDeleted')}</i>
+              <i className="text-ink-2">{isBlocked ? say('message.blocked') : t('rootDeleted')}</i>
             )}
           </span>
-          {message?.attachments && (
+          {message?.attachments && !isBlocked && (
             <span className="block text-xs text-ink-2">{t('attachments', { count: message.attachments.length })}</span>
           )}
           {footer}

@@ -11,7 +11,6 @@ import { openThread } from '../room/usePanel';
 import type { Place } from '../room/usePosition';
 import type { View } from '../room/useRoom';
 import { menuChunk } from '../shell/lazy';
-import { useRevision } from './useRevision';
 
 const ThreadPanel = menuChunk(() => import('./ThreadPanel')).lazy((module) => module.ThreadPanel);
 
@@ -65,22 +64,22 @@ function useSummaries({ room: { state, log }, span }: View): void {
   const api = useApi(ThreadsApi);
   const id = state.room;
   const online = useApp((app) => app.greeted && app.connection === 'open');
-  const revision = useRevision();
-  const requested = useRef(new Set<string>());
+  const requested = useRef(new Set<number>());
   const hasReplies = useMemo(() => span?.events.some((event) => event.body === 'erased' || messageOf(event)?.thread), [span]);
   // A span that reaches the head contains the replies to all its messages.
   const needed = online && span && (hasReplies || lastOf(span) < log.head);
   useEffect(() => watchThreads(client, { summary: (room, summary) => room === id && store(room, [summary]) }), [client, id]);
   useEffect(() => {
+    // A reconnect may have missed a summary.
+    if (!online) requested.current.clear();
     if (!needed) return;
     for (const block of new Set(span.events.map(({ seq }) => Math.floor((seq - 1) / BLOCK)))) {
-      const request = `${revision} ${block}`;
-      if (requested.current.has(request)) continue;
-      requested.current.add(request);
+      if (requested.current.has(block)) continue;
+      requested.current.add(block);
       api.summaries(id, block * BLOCK + 1, (block + 1) * BLOCK).then(
         (summaries) => store(id, summaries),
-        () => requested.current.delete(request),
+        () => requested.current.delete(block),
       );
     }
-  }, [api, id, needed, span, revision]);
+  }, [api, id, needed, span, online]);
 }

@@ -5,11 +5,12 @@ import { useEffect, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Icon, type IconName } from '../components/Icon';
 import { useApi } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { useApp } from '../model/state';
 import { threadKey, useThreads } from '../model/threads';
+import { useLive } from '../model/useLive';
 import { ActivityLink } from '../notify/ActivityLink';
 import { countOf, say } from '../words';
-import { useRevision } from './useRevision';
 
 const BADGE_MAX = 99;
 
@@ -58,22 +59,11 @@ export function Shortcuts(): ReactNode {
 
 function useUnreadThreads(): number {
   const api = useApi(ThreadsApi);
-  const revision = useRevision('followed');
-  const online = useApp((state) => state.greeted && state.connection === 'open');
+  const { data } = useLive('', () => api.followed({ unread: true, limit: BADGE_MAX + 1 }), { on: onSignal('threads') });
   useEffect(() => {
-    if (!online) return undefined;
-    let current = true;
-    api.followed({ unread: true, limit: BADGE_MAX + 1 }).then(
-      ({ threads }) => {
-        const unread = Object.fromEntries(threads.map((thread) => [threadKey(thread.room, thread.summary.root), thread.unread]));
-        if (current) useThreads.setState({ unread });
-      },
-      () => undefined,
-    );
-    return () => {
-      current = false;
-    };
-  }, [api, online, revision]);
+    const counts = data?.threads.map((thread): [string, number] => [threadKey(thread.room, thread.summary.root), thread.unread]);
+    if (counts) useThreads.setState({ unread: Object.fromEntries(counts) });
+  }, [data]);
   useEffect(() => () => useThreads.setState({ summaries: {}, unread: {}, receipts: {} }), []);
   const unread = useThreads((state) => state.unread);
   return useApp(({ rooms }) => Object.keys(unread).filter((key) => rooms[key.split('/')[0]!]).length);

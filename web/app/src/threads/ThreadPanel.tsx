@@ -5,6 +5,7 @@ import { useEffect, useMemo, useRef, useState, type ReactNode } from 'react';
 import AssistantDock from '../assistant/Dock';
 import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { roomLabel } from '../model/names';
 import { isSuperseded, LATER } from '../model/overlay';
 import { getApp, useApp } from '../model/state';
@@ -27,7 +28,6 @@ import { t } from '../words/features/search';
 import { mergeThread, pendingReplies } from './merge';
 import { PanelRoot } from './ThreadLink';
 import { ThreadMessages } from './ThreadMessages';
-import { useRevision } from './useRevision';
 import { useThreadReading } from './useThreadReading';
 import { useThreadTyping } from './useThreadTyping';
 
@@ -46,7 +46,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const { log, state } = roomView.room;
   const id = state.room;
   const place = useApp((app) => roomLabel(app, id));
-  const pages = usePages(useRevision(), (cursor) => api.thread(id, root, { cursor }));
+  const pages = usePages(threadKey(id, root), (cursor) => api.thread(id, root, { cursor }));
   const thread = useMemo(() => mergeThread(log, root, pages.data ?? []), [log, root, pages.data]);
   const reading = useThreadReading(id, root, pages, thread.replies);
   const { markUnread } = reading;
@@ -156,7 +156,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
 
 function FollowButton({ room, root }: { room: string; root: number }): ReactNode {
   const api = useApi(ThreadsApi);
-  const { data, reload } = usePages(useRevision('followed'), () => api.thread(room, root, { limit: 1 }));
+  const { data, reload } = usePages(threadKey(room, root), () => api.thread(room, root, { limit: 1 }), { on: onSignal('threads') });
   const following = data?.[0]?.following;
   if (following === undefined) return null;
   return (

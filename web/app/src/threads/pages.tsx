@@ -5,6 +5,7 @@ import type { ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { Badge } from '../components/List';
 import { useApi } from '../model/api';
+import { onSignal } from '../model/liveQuery';
 import { threadKey } from '../model/threads';
 import { briefOf } from '../model/times';
 import { usePages } from '../model/usePages';
@@ -12,7 +13,6 @@ import { toastError } from '../rooms/useBusy';
 import { MessageResult, ReplyLine, ResultList, ResultPage } from '../search/results';
 import { countOf, say } from '../words';
 import { t } from '../words/features/search';
-import { useRevision } from './useRevision';
 
 function Remove({ label, onRemove }: { label: string; onRemove: () => Promise<void> }): ReactNode {
   return (
@@ -24,7 +24,10 @@ function Remove({ label, onRemove }: { label: string; onRemove: () => Promise<vo
 
 export function FollowedPage(): ReactNode {
   const api = useApi(ThreadsApi);
-  const pages = usePages(useRevision('followed'), (cursor) => api.followed({ cursor, latest: true }));
+  const pages = usePages('', (cursor) => api.followed({ cursor, latest: true }), {
+    on: onSignal('threads'),
+    shows: (page) => page.threads.flatMap(({ room, summary, latest = [] }) => [{ room, seq: summary.root }, ...latest]),
+  });
   // The order can change between two pages.
   const threads = new Map(
     pages.data?.flatMap((page) => page.threads).map((thread) => [threadKey(thread.room, thread.summary.root), thread]),
@@ -60,7 +63,7 @@ export function FollowedPage(): ReactNode {
 
 export function SavedPage(): ReactNode {
   const api = useApi(ThreadsApi);
-  const pages = usePages(useRevision('saved'), (cursor) => api.saved({ cursor }));
+  const pages = usePages('', (cursor) => api.saved({ cursor }), { on: onSignal('saved'), shows: (page) => page.messages });
   return (
     <ResultPage title={say('shortcut.saved')}>
       <ResultList pages={pages} items={pages.data?.flatMap((page) => page.messages) ?? []} empty={t('noSaved')}>

@@ -11,7 +11,8 @@ import { useManagement } from '../model/api';
 import { withOwnChannels } from '../model/channels';
 import { canCreateChannel } from '../model/permissions';
 import { useApp } from '../model/state';
-import { allPages, useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
+import { allPages } from '../model/useLoad';
 import { ChannelList } from '../rooms/ChannelList';
 import type { Open } from '../rooms/dialogs';
 import { deleteConfirmation } from '../rooms/RoomSettings';
@@ -27,7 +28,7 @@ export function Channels({ workspace, onOpen }: { workspace: RoomState; onOpen: 
   const [deleted, setDeleted] = useState<RoomId[]>([]);
   const [dialog, confirm] = useConfirm();
   const id = workspace.room;
-  const channels = useLoad(id, async () =>
+  const channels = useLive(id, async () =>
     withOwnChannels(
       id,
       (await allPages((cursor) => api.allChannels(id, cursor))).flatMap((page) => page.channels),

@@ -6,14 +6,14 @@ import { InviteList } from '../invites/InviteList';
 import { WorkspaceInviteDialog } from '../invites/WorkspaceInviteDialog';
 import { useManagement } from '../model/api';
 import { canAddMembers } from '../model/permissions';
-import { useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
 import { t as invitesText } from '../words/features/invites';
 
 export function Invitations({ workspace }: { workspace: RoomState }): ReactNode {
   const api = useManagement();
   const { room } = workspace;
   // Use counts change when someone joins.
-  const invites = useLoad(`${room}/${workspace.members}`, async () => (await api.workspaceInvites(room)).invites);
+  const invites = useLive(`${room}/${workspace.members}`, async () => (await api.workspaceInvites(room)).invites);
   const [creating, setCreating] = useState(false);
   return (
     <>

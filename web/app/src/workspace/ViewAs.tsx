@@ -7,7 +7,8 @@ import { Icon } from '../components/Icon';
 import { useManagement } from '../model/api';
 import { withOwnChannels } from '../model/channels';
 import { canAddMembers, canBrowse, canCreateChannel, canDelete, canManage, withEffectiveRole } from '../model/permissions';
-import { allPages, useLoad } from '../model/useLoad';
+import { useLive } from '../model/useLive';
+import { allPages } from '../model/useLoad';
 import { ChannelList } from '../rooms/ChannelList';
 import { say } from '../words';
 import { t } from '../words/features/roles';
@@ -31,7 +32,7 @@ export function ViewAs({ workspace }: { workspace: RoomState }): ReactNode {
   const api = useManagement();
   const [role, setRole] = useState<Role>('member');
   const id = workspace.room;
-  const channels = useLoad(id, async () =>
+  const channels = useLive(id, async () =>
     withOwnChannels(
       id,
       (await allPages((cursor) => api.allChannels(id, cursor))).flatMap((page) => page.channels),
