@@ -323,3 +323,38 @@ test.concurrent("406 is throttling, and a refusal keeps the service's code but n
   ben.device.refusals.push({ status: 403, body: { reason: 'BadJwtToken', message: `for ${ben.device.subscription.endpoint}` } });
   expect((await ben.notify.test()).deliveries[0]!.detail).toMatch(/^HTTP 403 BadJwtToken; .*push\.contact/);
 });
+
+test.concurrent('an open page gets the decision for a push, and only its notification is recorded', async () => {
+  const [cat, dan] = [await api.person('Cat'), await api.person('Dan')];
+  const notify = notificationsOf(node.url, cat);
+  const room = await api.room(ann, 'group', { name: 'Team' }, [cat]);
+  const post = async (text: string) => (await api.post(ann, room, text)).seq;
+  const [sounded, shown, paused] = [await post('one'), await post('two'), await post('three')];
+  expect(await notify.alert(room, { seq: sounded })).toEqual({ show: true });
+  expect(await notify.alert(room, { seq: shown, notification: true })).toEqual({ show: true, title: 'Ann · Team', body: 'two' });
+  await notify.updatePreferences({ hide_previews: true });
+  expect(await notify.alert(room, { kind: 'call', seq: 0, caller: ann.id, notification: true })).toEqual({ show: true });
+  await notify.updateRoom(room, { muted: true });
+  expect(await notify.alert(room, { kind: 'call', seq: 0, caller: ann.id })).toEqual({ show: false });
+  expect(await notify.alert(room, { kind: 'reminder', seq: shown })).toEqual({ show: true });
+  await notify.updateRoom(room, { muted: false });
+  await notify.updatePreferences({ paused_until: Number.MAX_SAFE_INTEGER });
+  expect(await notify.alert(room, { kind: 'reminder', seq: shown })).toEqual({ show: false });
+  for (const seq of [shown, paused]) expect(await notify.alert(room, { seq, notification: true })).toEqual({ show: false });
+
+  expect(await notify.explain(room, sounded)).toMatchObject({ outcome: 'skipped', reason: 'no_device' });
+  expect(await notify.explain(room, shown)).toMatchObject({ outcome: 'sent', deliveries: [{ subscription: 'page', status: 'sent' }] });
+  expect(await notify.explain(room, paused)).toMatchObject({ outcome: 'skipped', reason: 'do_not_disturb', deliveries: [] });
+  await expect(notify.alert(room, { kind: 'call', seq: 0, caller: dan.id })).rejects.toMatchObject({ code: 'not_found' });
+  await expect(notificationsOf(node.url, dan).alert(room, { seq: shown })).rejects.toMatchObject({ code: 'not_found' });
+});
+
+test.concurrent('a page’s notification does not replace the push to another device', async () => {
+  const { ben, room, post } = await setUp();
+  await ben.notify.reportAttention(true);
+  const seq = await post();
+  await until(async () => expect(await ben.notify.explain(room, seq)).toMatchObject({ reason: 'active', recorded: true }));
+  expect(await ben.notify.alert(room, { seq, notification: true })).toMatchObject({ show: true });
+  await ben.notify.reportAttention(false);
+  await until(() => expect(ben.device.seqs).toEqual([seq]));
+});

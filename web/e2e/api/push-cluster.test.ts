@@ -57,3 +57,17 @@ test('held pushes are sent once when their user leaves through another node, and
   const later = await postEverywhere();
   await eventually(() => users.map(distinct)).toEqual(users.map(() => keys([...unread, ...held, ...later])));
 });
+
+test('any node decides for an open page about a new message, and any node explains it', async () => {
+  const cluster = await Group.start(3, LOOPBACK);
+  onTestFinished(() => cluster.stop());
+  const api = new Api(cluster.urls[0]!);
+  const [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
+  await untilBalanced(api, ann);
+  const room = await api.room(ann, 'group', { name: 'Team' }, [ben]);
+  for (const [index, url] of cluster.urls.entries()) {
+    const { seq } = await api.post(ann, room, `hello ${index}`);
+    expect(await notificationsOf(url, ben).alert(room, { seq, notification: true })).toMatchObject({ show: true, body: `hello ${index}` });
+    expect(await notificationsOf(cluster.urls[(index + 1) % 3]!, ben).explain(room, seq)).toMatchObject({ outcome: 'sent' });
+  }
+});

@@ -172,3 +172,61 @@ test('without a push service, the open page notifies of mentions and followed th
   await api.ask('POST', `/v1/rooms/${general}/messages`, ann, { text: 'at noon', thread: { root } });
   await eventually(() => worker.evaluate('bodies.slice(1)')).toEqual(['Ann · #general: at noon']);
 });
+
+const bodies = () => worker.evaluate<string[]>('bodies');
+const postAs = async (person: Person, room: string, text: string, fields: object = {}) =>
+  (await api.ask<{ seq: number }>('POST', `/v1/rooms/${room}/messages`, person, { text, ...fields })).seq;
+
+test('the open page follows Unfollow and a thread’s level, and alerts for a reply to a message that it has not loaded', async () => {
+  const [unfollowed, quiet] = [await postAs(ben, general, 'first topic'), await postAs(ben, general, 'second topic')];
+  await api.ask('DELETE', `/v1/rooms/${general}/threads/${unfollowed}/follow`, ben);
+  await notificationsOf(node.url, ben).setThreadLevel(general, quiet, 'mentions');
+  await worker.evaluate('bodies.length = 0');
+  for (const root of [unfollowed, quiet]) await postAs(ann, general, 'not for Ben', { reply: root, thread: { root } });
+  await postAs(ann, general, `<@${ben.id}> but this is`);
+  await eventually(bodies).toEqual(['Ann · #general: @Ben but this is']);
+
+  const archive = await api.room(ann, 'group', { name: 'Archive' }, [ben]);
+  await notificationsOf(node.url, ben).updateRoom(archive, { level: 'mentions' });
+  // The page misses this message, and never opens its room.
+  await tab.page.goto('about:blank');
+  const old = await postAs(ben, archive, 'long ago');
+  await tab.context.addInitScript(() => (PushManager.prototype.subscribe = () => Promise.reject(new Error('unreachable'))));
+  await Promise.all([tab.page.waitForResponse(/v1\/activity\?unread/), tab.page.goto(`${node.url}/saved`)]);
+  await postAs(ann, archive, 'about that', { reply: old });
+  await eventually(async () => (await bodies()).slice(1)).toEqual(['Ann · Archive: about that']);
+});
+
+test('the open page’s notification is explained, and it shows calls and a test', async () => {
+  await tab.page.setViewportSize({ width: 1280, height: 800 });
+  const direct = (await api.ask<{ room: string }>('POST', '/v1/rooms', ann, { kind: 'direct', members: [ben.id] })).room;
+  await tab.page.locator(`[data-room="${direct}"]`).waitFor();
+  await worker.evaluate('bodies.length = 0');
+  await postAs(ann, direct, 'got a minute?');
+  await eventually(bodies).toEqual(['Ann: got a minute?']);
+  await api.ask('POST', `/v1/rooms/${direct}/call`, ann, { peer: crypto.randomUUID() });
+  await eventually(bodies).toContain('Ann: Incoming call');
+  await button(tab, 'Decline').click();
+
+  await tab.enter(direct);
+  await tab.menu('got a minute?', 'Why was I not notified?');
+  await sees(tab, 'A notification was sent');
+  await sees(tab, 'Open tab');
+  await picture(tab, 'notify-why-local');
+  await confirm(tab, 'Close');
+  await userMenu(tab, /Edit profile/);
+  await tab.page.getByRole('tab', { name: 'Notifications' }).click();
+  await button(tab, 'Send a test').click();
+  await eventually(bodies).toContain('Hubbub: Notifications are working');
+  await picture(tab, 'notify-test-local');
+  await confirm(tab, 'Close');
+
+  await api.ask('PUT', `/v1/rooms/${direct}/encryption`, ann);
+  await tab.page.locator(`[data-room="${direct}"]`).click({ button: 'right' });
+  await eventually(() => field(tab, 'Notify me about').locator('option').allTextContents()).toEqual([
+    'Default',
+    'All messages',
+    'Replies only',
+    'Nothing',
+  ]);
+});

@@ -36,6 +36,7 @@ export interface Source<T> {
   onResult: (result: Result<T>) => void;
 }
 
+/** The first request is made at the next connection or `reload`. */
 export class LiveQuery<T> {
   private data: T | undefined;
   /** The running request. It collects the changes that its response may lack. */
@@ -57,7 +58,6 @@ export class LiveQuery<T> {
       client.on('said', (frame) => source.follows().on?.(frame) && this.reloadSoon()),
       watchChanges(client, (change) => this.onChange(change)),
     ];
-    this.reload();
   }
 
   reload(): void {
@@ -81,7 +81,8 @@ export class LiveQuery<T> {
   }
 
   /** Waits for a running request, so that frequent changes cannot keep a slow one from ever finishing. */
-  private reloadSoon(): void {
+  reloadSoon(): void {
+    if (this.stops.length === 0) return;
     if (this.request) this.request.isOutdated = true;
     else this.batch ??= setTimeout(() => this.reload(), BATCH_MS);
   }

@@ -15,11 +15,13 @@ const FIELDS = ['room', 'seq', 'user'] as const;
 export const covers = (change: Subject, shown: Subject): boolean =>
   FIELDS.every((field) => change[field] === undefined || change[field] === shown[field]);
 
-function changeIn({ room, body }: Event): Subject | undefined {
+function changeIn({ room, user, body }: Event): Subject | undefined {
   if (body === 'erased') return undefined;
   if ('delete' in body) return { room, seq: body.delete.target };
   if ('edit' in body) return { room, seq: body.edit.target };
   if ('encrypted_edit' in body) return { room, seq: body.encrypted_edit.target };
+  // An erased account has no other announcement than the end of its memberships.
+  if ('member' in body && !body.member.role && user === SYSTEM_USER) return { user: body.member.user };
   if ('member' in body) return { room, user: body.member.user };
   return 'history_dropped' in body ? { room } : undefined;
 }

@@ -33,6 +33,7 @@ export function useLive<T>(
       onResult: (loaded) => setResult({ ...loaded, key }),
     });
     query.current = started;
+    started.reload();
     return () => started.stop();
   }, [client, greeted, key]);
   const reload = useCallback(() => query.current?.reload(), []);

@@ -12,7 +12,6 @@ import { ProfileTrigger } from '../components/ProfileTrigger';
 import { expand, mayHaveShortcode, useShortcodes } from '../markdown/emoji';
 import { useApi } from '../model/api';
 import { filledPage } from '../model/filledPage';
-import { onSignal } from '../model/liveQuery';
 import { roomLabel } from '../model/names';
 import { useUnreadActivity } from '../model/roomPreferences';
 import { useApp } from '../model/state';
@@ -22,6 +21,7 @@ import { ResultList, ResultPage } from '../search/results';
 import { say } from '../words';
 import { t } from '../words/features/notify';
 import { translateNodes } from '../words/translateNodes';
+import { INBOX_CHANGES } from './inbox';
 import { keywordIn } from './keywords';
 import { useKeywords } from './preferences';
 
@@ -64,10 +64,7 @@ function Entries({ kind, hideIfEmpty }: { kind?: ActivityKind; hideIfEmpty: bool
     if (newest && isPageSeen()) api.markActivityRead(newest.at).catch(() => undefined);
     return { cursor, items: items.map((item) => ({ ...item, unread: wereUnread.current.has(item.at) })) };
   };
-  const pages = usePages('', fetchPage, {
-    on: onSignal('notify.activity'),
-    shows: ({ items }) => items.map(({ room, seq, actor }) => ({ room, seq, user: actor })),
-  });
+  const pages = usePages('', fetchPage, { on: INBOX_CHANGES.on, shows: ({ items }) => INBOX_CHANGES.shows(items) });
   const { reload } = pages;
   useEffect(() => {
     const markRead = (): void => {

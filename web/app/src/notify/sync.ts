@@ -1,13 +1,15 @@
 // Keeps preferences, the activity count, alerts and displayed notifications in step with the server.
 
-import { SYSTEM_USER, type NotificationsApi } from '@hubbub/sdk';
+import { SYSTEM_USER, type ActivityItem, type NotificationsApi } from '@hubbub/sdk';
 import { coalesced } from '../model/coalesced';
 import type { Engine } from '../model/engine';
+import { LiveQuery } from '../model/liveQuery';
 import { useUnreadActivity } from '../model/roomPreferences';
 import { getApp, useApp } from '../model/state';
 import { closeNotifications, deliveryMode, dropSubscription, refreshPush, usePush } from './browserPush';
 import { Candidates } from './candidates';
 import { forgetClaims } from './claim';
+import { INBOX_CHANGES } from './inbox';
 import { setPreferences, syncPreferences } from './preferences';
 
 const COUNTED_MAX = 20;
@@ -18,24 +20,30 @@ const RECOUNT_AFTER_MS = [2_000, 7_000];
 export function startSync(engine: Engine, api: NotificationsApi): () => void {
   const { client } = engine;
   const candidates = new Candidates(engine);
-  const count = coalesced(async () => {
-    const { items } = await api.activity({ unread: true, limit: COUNTED_MAX });
-    useUnreadActivity.setState({ count: items.length });
-    candidates.onInbox(items);
+  const unread = new LiveQuery<ActivityItem[]>(client, {
+    load: async () => (await api.activity({ unread: true, limit: COUNTED_MAX })).items,
+    follows: () => INBOX_CHANGES,
+    onResult: ({ data }) => {
+      useUnreadActivity.setState({ count: data?.length ?? 0 });
+      if (data) candidates.onInbox(data);
+    },
   });
   const recount = (): void => {
-    if (useUnreadActivity.getState().count > 0) count();
+    if (useUnreadActivity.getState().count > 0) unread.reloadSoon();
   };
   let timers: ReturnType<typeof setTimeout>[] = [];
   const loaders = new Map([
     ['notify.preferences', coalesced(() => syncPreferences(() => api.preferences()))],
     ['notify.subscriptions', coalesced(() => refreshPush(api))],
-    ['notify.activity', count],
     ['threads', recount],
   ]);
   const loadAll = (): void => loaders.forEach((load) => load());
-  if (getApp().greeted) loadAll();
+  if (getApp().greeted) {
+    loadAll();
+    unread.reload();
+  }
   const stops = [
+    () => unread.stop(),
     client.on('ready', () => candidates.onConnected()),
     client.on('ready', loadAll),
     client.rooms.on('live', (event) => candidates.onEvent(event)),
