@@ -167,7 +167,9 @@ impl Confirmations {
         confirm_locally: impl Fn(&UnconfirmedChanges) -> bool,
     ) -> UnconfirmedChanges {
         let mut calls = Vec::new();
-        for (owner, part) in unconfirmed.into_requests(|user| self.env.router.session_slot(user), |slot| self.env.ring.placement(slot).owner) {
+        for (owner, part) in
+            unconfirmed.into_requests(|user| self.env.router.session_slot(user), |slot| self.env.ring.placement(slot).owner)
+        {
             if owner != self.env.ring.node() || !confirm_locally(&part) {
                 calls.push(self.request_confirmation(owner, part));
             }

@@ -57,7 +57,6 @@ mod rules;
 mod search;
 mod sections;
 mod sharing;
-mod tenants;
 mod transfer;
 mod workspaces;
 
@@ -87,7 +86,6 @@ pub use rules::*;
 pub use search::*;
 pub use sections::*;
 pub use sharing::*;
-pub use tenants::*;
 pub use transfer::*;
 pub use workspaces::*;
 
@@ -119,6 +117,9 @@ request_bodies! {
         device: DeviceId,
         #[serde(default)]
         label: String,
+        /// A TOTP or recovery code. Repeat the request with it after `totp_required`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        code: Option<String>,
     }
     /// `POST /v1/auth/refresh`: browsers omit `refresh` and send the cookie instead.
     Refresh {
@@ -142,8 +143,24 @@ request_bodies! {
     }
     /// `PUT /v1/auth/password`: signs out all other devices.
     ChangePassword { old: String, new: String }
-    /// `PATCH /v1/me`
-    ChangeProfile { display: String }
+    /// `PATCH /v1/me`: omitted fields stay unchanged.
+    #[derive(Default)]
+    ChangeProfile {
+        /// The display name. An empty string resets it to the username.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        display: Option<String>,
+        /// The username. The previous one becomes available to others.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        name: Option<String>,
+        /// One line of up to 140 characters. An empty string clears it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        status_text: Option<String>,
+        /// When the `status_text` of this request expires, as Unix time in milliseconds, within a year. By default it never does.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        status_until: Option<u64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        hide_last_seen: Option<bool>,
+    }
     /// `POST /v1/rooms`: only a direct room may omit `room`.
     CreateRoom {
         /// A client-generated UUIDv7; required except for direct rooms.
@@ -173,8 +190,15 @@ request_bodies! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         custom: Option<Custom>,
     }
-    /// `PATCH /v1/rooms/{room}/messages/{seq}`
-    EditMessage { text: String }
+    /// A change of a message's text, its custom data, or both.
+    #[derive(Default)]
+    EditMessage {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        text: Option<String>,
+        /// Replaces the whole object; `{}` clears it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        custom: Option<Custom>,
+    }
     /// `POST /v1/rooms/{room}/transfer`
     TransferRoom { user: UserId }
     /// `PUT /v1/rooms/{room}/members/{user}`: adds a member or sets their role.
@@ -199,6 +223,7 @@ response_bodies! {
     }
     /// `POST /v1/auth/ticket`: valid for one `hello` within 30 s.
     Ticket { ticket: String, expires_in_s: u32 }
+    /// A user's names, presence and status text.
     Profile {
         id: UserId,
         name: String,
@@ -208,6 +233,20 @@ response_bodies! {
         status: Status,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         last_seen: Option<u64>,
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        status_text: String,
+        /// Present only in the caller's own profile.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        hide_last_seen: bool,
+        /// When `status_text` expires, as Unix time in milliseconds. No signal announces the expiry.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        status_until: Option<u64>,
+        /// The account cannot sign in, because it was disabled, banned from the server or deleted. The reason is not disclosed.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        disabled: bool,
+        /// The account is a bot, or was one until it was deleted.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        bot: bool,
     }
     /// A signed-in device.
     Device {
@@ -240,7 +279,10 @@ response_bodies! {
     MadeInvite { code: String, invite: InviteEntry }
     /// `GET /v1/invites`: invitations that can still be used.
     Invites { invites: Vec<InviteEntry> }
-    Profiles { users: Vec<Profile> }
+    /// `GET /v1/users`
+    Profiles {
+        users: Vec<Profile>,
+    }
     Rooms { rooms: Vec<RoomState> }
     MemberEntry { user: UserId, role: Role }
     /// A page of members, ordered by user id.

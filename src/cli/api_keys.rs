@@ -7,7 +7,7 @@ use hubbub_admin::api_keys::ApiKeyAdminCommand;
 use hubbub_config::Config;
 use hubbub_telemetry::{date_time, logs};
 use schema::IntegrationId;
-use schema::rest::{ApiKey, ApiScope, CreateApiKey, NewApiKey};
+use schema::rest::{ApiKey, ApiScope, CreateApiKey};
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::output;
@@ -44,11 +44,9 @@ fn scope(name: &str) -> Result<ApiScope, String> {
 pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     logs::start(&config.log.quiet())?;
     let (key_command, policy) = match command {
-        ApiKeyCommand::Create { name, scopes, workspace: workspace @ Some(_) } => {
-            (ApiKeyAdminCommand::CreateLimited(NewApiKey { name, scopes, workspace }), DataPolicy::MustExist)
-        }
-        ApiKeyCommand::Create { name, scopes, workspace: None } => {
-            (ApiKeyAdminCommand::Create(CreateApiKey { name, scopes }), DataPolicy::CreateIfMissing)
+        ApiKeyCommand::Create { name, scopes, workspace } => {
+            let policy = if workspace.is_some() { DataPolicy::MustExist } else { DataPolicy::CreateIfMissing };
+            (ApiKeyAdminCommand::Create(CreateApiKey { name, scopes, workspace }), policy)
         }
         ApiKeyCommand::List => (ApiKeyAdminCommand::List, DataPolicy::MustExist),
         ApiKeyCommand::Revoke { id } => (ApiKeyAdminCommand::Revoke(id), DataPolicy::MustExist),

@@ -4,7 +4,7 @@ use futures_util::future::join_all;
 use hubbub_auth::{Auth, Error, UserOrder, UserQuery};
 use schema::UserId;
 use schema::record::{User, Username};
-use schema::rest::{ProfileChanges, UpdateProfile};
+use schema::rest::ChangeProfile;
 use store::{Expect, Put, RecordsExt};
 use uuid::Uuid;
 
@@ -16,7 +16,7 @@ async fn search(auth: &Auth, text: &str) -> Vec<String> {
 }
 
 async fn rename(auth: &Auth, user: UserId, name: &str) -> Result<(), Error> {
-    auth.update_profile(user, UpdateProfile { name: Some(name.into()), ..UpdateProfile::default() }).await
+    auth.change_profile(user, ChangeProfile { name: Some(name.into()), ..ChangeProfile::default() }).await
 }
 
 #[tokio::test]
@@ -105,14 +105,14 @@ async fn users_stored_before_the_directory_are_found() {
 async fn a_status_expires_and_its_successor_does_not() {
     let node = TestAuth::new().await;
     let user = node.sign_up("ada").await.unwrap().identity.user;
-    let status = |text: &str, status_until| ProfileChanges { status_text: Some(text.into()), status_until, ..ProfileChanges::default() };
+    let status = |text: &str, status_until| ChangeProfile { status_text: Some(text.into()), status_until, ..ChangeProfile::default() };
     let current = async || {
         let row = node.auth.current_settings(vec![user]).await.unwrap().remove(0);
         (row.record.status_text, row.extra.status_until)
     };
     let until = Some(now_ms() + 3_600_000);
     node.auth.change_profile(user, status("At lunch", until)).await.unwrap();
-    node.auth.update_profile(user, UpdateProfile { hide_last_seen: Some(true), ..UpdateProfile::default() }).await.unwrap();
+    node.auth.change_profile(user, ChangeProfile { hide_last_seen: Some(true), ..ChangeProfile::default() }).await.unwrap();
     assert_eq!(current().await, ("At lunch".to_owned(), until));
     node.advance_ms(3_660_000);
     assert_eq!(current().await, (String::new(), None));

@@ -1,5 +1,7 @@
 //! Reads an audit log, newest first.
 
+use std::collections::BTreeMap;
+
 use futures_util::future::try_join_all;
 use schema::rest::{AuditActor, AuditEntries, AuditEntry};
 use schema::{ErrorCode, RoomId};
@@ -47,6 +49,7 @@ impl Query {
 }
 
 impl Audit {
+    /// Leaves `names` empty, because they depend on who asks.
     pub async fn list(&self, scope: RoomId, query: Query) -> Result<AuditEntries, Error> {
         let end =
             query.days_end().ok_or_else(|| Error::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page"))?;
@@ -61,7 +64,7 @@ impl Audit {
             // A write that an earlier release repeated during its upgrade is in two shards.
             if entry.id != cursor {
                 if entries.len() == query.limit || reads >= READS_MAX {
-                    return Ok(AuditEntries { entries, cursor: Some(cursor) });
+                    return Ok(AuditEntries { entries, cursor: Some(cursor), names: BTreeMap::new() });
                 }
                 cursor.clone_from(&entry.id);
                 if query.matches(&entry) {
@@ -71,7 +74,7 @@ impl Audit {
             reads += usize::from(reader.entries.is_empty());
             reader.fill(records).await?;
         }
-        Ok(AuditEntries { entries, cursor: None })
+        Ok(AuditEntries { entries, cursor: None, names: BTreeMap::new() })
     }
 }
 

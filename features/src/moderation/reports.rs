@@ -178,7 +178,13 @@ impl Reports {
         }
         messages.truncate(messages.partition_point(|message| message.seq <= report.seq) + CONTEXT_MESSAGES);
         let first = messages.partition_point(|message| message.seq < report.seq).saturating_sub(CONTEXT_MESSAGES);
-        let context = ReportContext { report, room_name: view.settings.name.clone(), messages: messages.split_off(first), revealed: false };
+        let context = ReportContext {
+            report,
+            room_name: view.settings.name.clone(),
+            messages: messages.split_off(first),
+            revealed: false,
+            reported: Vec::new(),
+        };
         if view.encrypted_since.is_some() { revealed::restrict(&self.host, context).await } else { Ok(context) }
     }
 

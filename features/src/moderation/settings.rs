@@ -202,6 +202,7 @@ impl Settings {
         Ok(())
     }
 
+    /// Leaves `denied` empty, which the room's type decides.
     pub async fn posting_status(&self, room: RoomId, user: UserId) -> Result<PostingStatus, Error> {
         let mut limits = None;
         let mut sanctions = Vec::<Sanction>::new();
@@ -214,7 +215,7 @@ impl Settings {
         }
         let exempt = limits.is_some() && self.host.authorize(user, room, Action::ReviewModeration).await.is_ok();
         let limits = limits.unwrap_or(PostingLimits { slow_mode_seconds: 0, announcement_only: false });
-        Ok(PostingStatus { limits, exempt, sanction: sanctions.into_iter().max_by_key(ends_at) })
+        Ok(PostingStatus { limits, exempt, sanction: sanctions.into_iter().max_by_key(ends_at), denied: Vec::new(), scope: workspace })
     }
 
     /// Removes all settings of a deleted workspace, or the sanctions and limits of a deleted channel or group.

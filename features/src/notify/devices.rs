@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use schema::level::Capability;
 use schema::record::{Login, NotifyAccount, PushDevice, PushIssuer, StoredNotifyAccount};
-use schema::rest::{FullCreatePushSubscription, FullPushSubscriptionInfo, NotifyCapabilities, PushDelivery, PushProvider, PushStatus};
+use schema::rest::{CreatePushSubscription, NotifyCapabilities, PushDelivery, PushProvider, PushStatus, PushSubscriptionInfo};
 use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, RoomId, UserId};
 use sha2::{Digest, Sha256};
 use store::RecordsExt;
@@ -39,7 +39,7 @@ impl Notifier {
         })
     }
 
-    pub async fn list_subscriptions(&self, user: UserId) -> Result<Vec<FullPushSubscriptionInfo>, Error> {
+    pub async fn list_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscriptionInfo>, Error> {
         Ok(self.live_subscriptions(user).await?.into_iter().map(Subscription::into_info).collect())
     }
 
@@ -49,8 +49,8 @@ impl Notifier {
         user: UserId,
         login: LoginId,
         key: Option<IntegrationId>,
-        request: FullCreatePushSubscription,
-    ) -> Result<FullPushSubscriptionInfo, Error> {
+        request: CreatePushSubscription,
+    ) -> Result<PushSubscriptionInfo, Error> {
         let stored = self.host.records().fetch::<Login>(Login::key_of(user, login)).await?;
         let (login, _) = stored.ok_or_else(|| Error::new(ErrorCode::Forbidden, "only a signed-in device can receive pushes"))?;
         let data_only = request.data_only.unwrap_or(false);
@@ -154,7 +154,7 @@ impl Notifier {
     }
 }
 
-fn parse_device(request: FullCreatePushSubscription, login: Login) -> Result<PushDevice, Error> {
+fn parse_device(request: CreatePushSubscription, login: Login) -> Result<PushDevice, Error> {
     let provider = request.provider.unwrap_or(PushProvider::Web);
     let (address, p256dh, auth) = match (provider, request.endpoint, request.keys, request.token) {
         (PushProvider::Web, Some(endpoint), Some(keys), None) => (endpoint, decode_key(&keys.p256dh), decode_key(&keys.auth)),

@@ -2,7 +2,7 @@
 
 use schema::UserId;
 use schema::record::{NotifyAccountExtra, PushDevice};
-use schema::rest::{FullPushSubscriptionInfo, PushSubscriptionInfo};
+use schema::rest::PushSubscriptionInfo;
 
 use crate::push::{Failure, Gateway, Payload};
 use crate::server_api::ApiKeys;
@@ -29,8 +29,8 @@ impl Subscription {
         gateway.send(&self.device, &payload).await
     }
 
-    pub fn into_info(self) -> FullPushSubscriptionInfo {
+    pub fn into_info(self) -> PushSubscriptionInfo {
         let PushDevice { id, provider, login, label, created_at, .. } = self.device;
-        FullPushSubscriptionInfo { info: PushSubscriptionInfo { id, provider, login, label, created_at }, data_only: self.data_only }
+        PushSubscriptionInfo { id, provider, login, label, created_at, data_only: self.data_only }
     }
 }

@@ -1,6 +1,6 @@
 //! Checks a backend's request for the direct room of two users.
 
-use schema::rest::NewServerRoom;
+use schema::rest::EnsureRoom;
 use schema::{ErrorCode, RoomId, RoomSettings};
 
 use crate::integrations::validate;
@@ -8,7 +8,7 @@ use crate::tenants::Tenants;
 use crate::{Error, Host};
 
 /// Returns the room's id and its tenant, which is that of its users, as if one of them had opened it. `limit` is the key's tenant.
-pub(super) async fn identify(host: &Host, limit: Option<RoomId>, request: &NewServerRoom) -> Result<(RoomId, Option<RoomId>), Error> {
+pub(super) async fn identify(host: &Host, limit: Option<RoomId>, request: &EnsureRoom) -> Result<(RoomId, Option<RoomId>), Error> {
     validate::require(request.external_id.is_none(), "field `external_id`: a direct room has none, because its two members identify it")?;
     validate::require(request.owner.is_none(), "field `owner`: a direct room belongs to both of its members")?;
     validate::require(request.settings == RoomSettings::default(), "field `settings`: a direct room has none")?;

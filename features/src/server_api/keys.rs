@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use schema::record::{ApiKeyRecord, Record, TenancyKind};
-use schema::rest::{ApiKey, ApiScope, CreateApiKey, CreatedApiKey, NewApiKey};
+use schema::rest::{ApiKey, ApiScope, CreateApiKey, CreatedApiKey};
 use schema::{ErrorCode, IntegrationId, RoomId};
 use store::{Expect, RecordsExt};
 
@@ -30,22 +30,11 @@ impl ApiKeys {
 
     pub fn validate(request: &CreateApiKey) -> Result<(), Error> {
         validate::line("name", request.name.trim(), 1..=80)?;
-        validate::require(!request.scopes.is_empty(), "field `scopes`: must list at least one scope")
-    }
-
-    pub async fn create(&self, request: CreateApiKey) -> Result<CreatedApiKey, Error> {
-        self.create_in(None, request).await
-    }
-
-    /// Like `create`, for a key that may be limited to a workspace.
-    pub async fn issue(&self, request: NewApiKey) -> Result<CreatedApiKey, Error> {
-        let NewApiKey { name, scopes, workspace } = request;
-        let Some(workspace) = workspace else { return self.create(CreateApiKey { name, scopes }).await };
+        validate::require(!request.scopes.is_empty(), "field `scopes`: must list at least one scope")?;
         validate::require(
-            !scopes.iter().any(|scope| matches!(scope, ApiScope::Webhooks | ApiScope::Bots)),
+            request.workspace.is_none() || !request.scopes.iter().any(|scope| matches!(scope, ApiScope::Webhooks | ApiScope::Bots)),
             "field `scopes`: `webhooks` and `bots` apply to the whole server, so a key that is limited to a workspace cannot have them",
-        )?;
-        self.create_in(Some(self.tenants.find(&workspace).await?), CreateApiKey { name, scopes }).await
+        )
     }
 
     /// The workspace that the key is limited to.
@@ -53,10 +42,14 @@ impl ApiKeys {
         self.tenants.of_key(key).await
     }
 
-    async fn create_in(&self, workspace: Option<RoomId>, request: CreateApiKey) -> Result<CreatedApiKey, Error> {
+    pub async fn create(&self, request: CreateApiKey) -> Result<CreatedApiKey, Error> {
         Self::validate(&request)?;
+        let CreateApiKey { name, mut scopes, workspace } = request;
+        let workspace = match workspace {
+            Some(workspace) => Some(self.tenants.find(&workspace).await?),
+            None => None,
+        };
         self.make_room().await?;
-        let CreateApiKey { name, mut scopes } = request;
         scopes.sort_unstable();
         scopes.dedup();
         let secret = secret::bearer(KEY_PREFIX)?;

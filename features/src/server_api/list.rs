@@ -4,7 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
 use schema::id::is_canary_id;
-use schema::rest::{FullServerRoomList, ServerRoomList};
+use schema::rest::ServerRoomList;
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use uuid::Uuid;
 
@@ -40,30 +40,19 @@ impl RoomFilter {
 impl ServerRooms {
     /// Examines up to `limit` rooms, and leaves out deleted ones and the canaries'. Errors: `bad_request` for an invalid cursor.
     pub async fn list(&self, tenants: &Tenants, filter: &RoomFilter, cursor: Option<&str>, limit: usize) -> Result<ServerRoomList, Error> {
-        let FullServerRoomList { rooms, cursor } = self.list_full(tenants, filter, cursor, limit).await?;
-        Ok(ServerRoomList { rooms: rooms.into_iter().map(|full| full.room).collect(), cursor })
-    }
-
-    pub async fn list_full(
-        &self,
-        tenants: &Tenants,
-        filter: &RoomFilter,
-        cursor: Option<&str>,
-        limit: usize,
-    ) -> Result<FullServerRoomList, Error> {
         let (candidates, cursor) = self.candidates(tenants, filter, cursor, limit).await?;
         let mut rooms = Vec::new();
         for batch in candidates.chunks(READS_IN_FLIGHT) {
-            let reads: Vec<_> = batch.iter().map(|room| self.describe(*room)).collect();
+            let reads: Vec<_> = batch.iter().map(|room| self.get(*room)).collect();
             for result in join_all(reads).await {
                 match result {
-                    Ok(full) if filter.matches(full.room.kind, &full.room.settings) => rooms.push(full),
+                    Ok(room) if filter.matches(room.kind, &room.settings) => rooms.push(room),
                     Err(error) if error.code != ErrorCode::NotFound => return Err(error),
                     _ => {}
                 }
             }
         }
-        Ok(FullServerRoomList { rooms, cursor })
+        Ok(ServerRoomList { rooms, cursor })
     }
 
     /// The id alone would let a client hide its room from the list.

@@ -6,10 +6,7 @@ use schema::access::RoomAccess;
 use schema::client::RoomCommand;
 use schema::event::SettingsUpdate;
 use schema::record::StoredRoomData;
-use schema::rest::{
-    AddMember, BatchResults, ChangeMembers, ChangeServerRoom, EnsureRoom, FullServerRoom, NewServerRoom, RoomAccessSettings, ServerRoom,
-    UpdateRoom,
-};
+use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, RoomAccessSettings, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
 
@@ -35,16 +32,12 @@ impl ServerRooms {
     }
 
     pub async fn get(&self, room: RoomId) -> Result<ServerRoom, Error> {
-        Ok(self.describe(room).await?.room)
-    }
-
-    pub async fn describe(&self, room: RoomId) -> Result<FullServerRoom, Error> {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         if self.host.is_deleted(room).await? {
             return Err(Error::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
         }
         let StoredRoomData { record: data, extra } = self.data.stored(room).await?;
-        let room = ServerRoom {
+        Ok(ServerRoom {
             id: room,
             external_id: data.external_id,
             kind: view.kind,
@@ -53,20 +46,13 @@ impl ServerRooms {
             head: view.head,
             custom: data.custom.unwrap_or_default(),
             created: false,
-        };
-        Ok(FullServerRoom { room, room_type: extra.room_type, labels: extra.labels })
-    }
-
-    pub async fn ensure(&self, request: EnsureRoom) -> Result<ServerRoom, Error> {
-        self.ensure_in(None, request).await
+            room_type: extra.room_type,
+            labels: extra.labels,
+        })
     }
 
     /// With a `tenant`, the external id is unique within that workspace, and the room belongs to it.
-    pub async fn ensure_in(&self, tenant: Option<RoomId>, request: EnsureRoom) -> Result<ServerRoom, Error> {
-        Ok(self.ensure_full(tenant, request.into()).await?.room)
-    }
-
-    pub async fn ensure_full(&self, tenant: Option<RoomId>, request: NewServerRoom) -> Result<FullServerRoom, Error> {
+    pub async fn ensure(&self, tenant: Option<RoomId>, request: EnsureRoom) -> Result<ServerRoom, Error> {
         let (room, tenant) = match (request.kind, &request.external_id) {
             (Some(RoomKind::Direct), _) => direct::identify(&self.host, tenant, &request).await?,
             (_, Some(external_id)) => {
@@ -75,7 +61,7 @@ impl ServerRooms {
             }
             (_, None) => return Err(Error::new(ErrorCode::BadRequest, "missing field `external_id`; only a direct room has none")),
         };
-        let NewServerRoom { external_id, kind, settings, owner, members, custom, room_type, labels } = request;
+        let EnsureRoom { external_id, kind, settings, owner, members, custom, room_type, labels } = request;
         let external_id = external_id.as_deref();
         let labels = normalize_labels(labels)?;
         let mut created = false;
@@ -106,32 +92,29 @@ impl ServerRooms {
             }
         };
         self.data.initialize_room(room, external_id, first).await?;
-        let mut described = self.describe(room).await?;
-        described.room.created = created;
-        Ok(described)
+        Ok(ServerRoom { created, ..self.get(room).await? })
     }
 
-    /// Like `update`, and sets the room's type. A refused request changes neither.
-    pub async fn change(&self, room: RoomId, request: ChangeServerRoom, types: &RoomTypes) -> Result<FullServerRoom, Error> {
-        let ChangeServerRoom { name, topic, public, archived, room_type } = request;
+    /// Changes the room's settings and its type. A refused request changes neither.
+    pub async fn change(&self, room: RoomId, request: UpdateRoom, types: &RoomTypes) -> Result<ServerRoom, Error> {
+        let UpdateRoom { name, topic, public, archived, room_type } = request;
         let room_type = room_type.map(|name| (!name.is_empty()).then_some(name));
         if let Some(Some(name)) = &room_type {
             self.get(room).await?;
             let tenant = Tenants::new(self.host.clone()).of_room(room).await?;
             room_types::require_usable(&self.host, tenant, name).await?;
         }
-        self.update(room, UpdateRoom { name, topic, public, archived }).await?;
+        self.update_settings(room, SettingsUpdate { name, topic, public, archived }).await?;
         if let Some(name) = room_type {
             types.assign(room, name).await?;
         }
-        self.describe(room).await
+        self.get(room).await
     }
 
     /// Adds no event if the room already has these settings.
-    pub async fn update(&self, room: RoomId, update: UpdateRoom) -> Result<ServerRoom, Error> {
+    pub async fn update_settings(&self, room: RoomId, update: SettingsUpdate) -> Result<ServerRoom, Error> {
         self.host.read_barrier(room).await?;
         let current = self.get(room).await?;
-        let update = SettingsUpdate::from(update);
         let settings = update.apply(&current.settings);
         if settings == current.settings {
             return Ok(current);

@@ -24,8 +24,8 @@ pub fn with_rooms(stored: &FullWebhookRecord, rooms: &[RoomId], now: u64) -> Web
 #[cfg(test)]
 mod tests {
     use schema::IntegrationId;
+    use schema::record::WebhookTarget;
     use schema::record::{Record, WebhookRecord};
-    use schema::rest::Webhook;
 
     use super::*;
 
@@ -33,7 +33,7 @@ mod tests {
     fn a_room_keeps_its_start_while_the_filter_covers_it() {
         let [a, b, c] = [1, 2, 3].map(|byte| RoomId::from_bytes([byte; 16]));
         let (id, url) = (IntegrationId::default(), String::new());
-        let webhook = Webhook { id, url, events: Vec::new(), rooms: vec![a], paused: false, created_at: 10 };
+        let webhook = WebhookTarget { id, url, events: Vec::new(), rooms: vec![a], paused: false, created_at: 10 };
         let released = WebhookRecord { webhook, secret: String::new(), previous: None }.encode_row();
         let mut stored = FullWebhookRecord::decode_row(&released).unwrap();
         let mut change = |rooms: Vec<RoomId>, now| {

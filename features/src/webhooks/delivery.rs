@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use schema::record::WebhookTarget;
 use schema::record::{FullWebhookRecord, Restored, WebhookRecord};
-use schema::rest::{FullUpdateWebhook, Webhook, WebhookDelivery, WebhookEventType};
+use schema::rest::{UpdateWebhook, WebhookDelivery, WebhookEventType};
 use schema::wire::to_json;
 use schema::{Event, EventBody, RoomId, UserId};
 use serde::Serialize;
@@ -83,11 +84,11 @@ pub struct Attempt {
     pub replay: bool,
 }
 
-pub fn covers_room(webhook: &Webhook, room: RoomId) -> bool {
+pub fn covers_room(webhook: &WebhookTarget, room: RoomId) -> bool {
     webhook.rooms.is_empty() || webhook.rooms.contains(&room)
 }
 
-pub fn matches_filters(webhook: &Webhook, event: &Event) -> bool {
+pub fn matches_filters(webhook: &WebhookTarget, event: &Event) -> bool {
     (webhook.events.is_empty() || webhook.events.contains(&WebhookEventType::of(&event.body))) && covers_room(webhook, event.room)
 }
 
@@ -186,7 +187,7 @@ impl Webhooks {
         if status == Some(GONE) {
             tracing::warn!(%webhook, "webhook endpoint returned 410 Gone; pausing it");
             // If this fails, the next attempt repeats it.
-            let _ = self.update_full(webhook, FullUpdateWebhook { paused: Some(true), ..FullUpdateWebhook::default() }).await;
+            let _ = self.update(webhook, UpdateWebhook { paused: Some(true), ..UpdateWebhook::default() }).await;
         }
         result
     }

@@ -1,9 +1,7 @@
 //! Creates, changes and deletes webhooks.
 
-use schema::record::{BeforeSendRecord, FullWebhookRecord, WebhookExtra, WebhookRecord};
-use schema::rest::{
-    FullCreateWebhook, FullCreatedWebhook, FullUpdateWebhook, FullWebhook, FullWebhooks, SigningSecret, Webhook, WebhookDelivery,
-};
+use schema::record::{BeforeSendRecord, FullWebhookRecord, WebhookExtra, WebhookRecord, WebhookTarget};
+use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
 use schema::{ErrorCode, IntegrationId};
 use store::{Expect, RecordsExt};
 use uuid::Uuid;
@@ -16,46 +14,47 @@ use crate::{Error, now_ms};
 const WEBHOOKS_MAX: usize = 64;
 const ROTATION_OVERLAP_MS: u64 = 24 * 3600 * 1000;
 
-fn describe(stored: FullWebhookRecord) -> FullWebhook {
-    FullWebhook { webhook: stored.record.webhook, batch: stored.extra.batch }
+fn describe(stored: FullWebhookRecord) -> Webhook {
+    let WebhookTarget { id, url, events, rooms, paused, created_at } = stored.record.webhook;
+    Webhook { id, url, events, rooms, paused, created_at, batch: stored.extra.batch }
 }
 
 impl Webhooks {
     /// `backlog` is as in [`Self::statuses`].
-    pub async fn list_full(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<FullWebhooks, Error> {
+    pub async fn list(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<rest::Webhooks, Error> {
         let status = self.statuses(backlog).await?;
         let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
         let before_send = rows::get::<BeforeSendRecord>(&self.registry.host, BeforeSendRecord::key_of()).await?.map(|record| record.hook);
-        Ok(FullWebhooks { webhooks: stored.into_iter().map(describe).collect(), before_send, status })
+        Ok(rest::Webhooks { webhooks: stored.into_iter().map(describe).collect(), before_send, status })
     }
 
-    pub async fn create_full(&self, request: FullCreateWebhook) -> Result<FullCreatedWebhook, Error> {
-        let FullCreateWebhook { url, events, rooms, batch } = request;
+    pub async fn create(&self, request: CreateWebhook) -> Result<CreatedWebhook, Error> {
+        let CreateWebhook { url, events, rooms, batch } = request;
         self.outbound.check(&url).await?;
         validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
-        let webhook = Webhook { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
+        let webhook = WebhookTarget { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
         self.check_filters(&webhook)?;
         let record = WebhookRecord { webhook, secret: secret::signing()?, previous: None };
         let stored = FullWebhookRecord { record, extra: WebhookExtra { batch, ..WebhookExtra::default() } };
         self.registry.host.records().store(&stored, Expect::Absent).await?;
         self.registry.publish().await?;
         let secret = stored.record.secret.clone();
-        Ok(FullCreatedWebhook { webhook: describe(stored), secret })
+        Ok(CreatedWebhook { webhook: describe(stored), secret })
     }
 
-    pub async fn update_full(&self, id: IntegrationId, request: FullUpdateWebhook) -> Result<FullWebhook, Error> {
+    pub async fn update(&self, id: IntegrationId, request: UpdateWebhook) -> Result<Webhook, Error> {
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;
         }
         let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
-            let FullUpdateWebhook { url, events, rooms, paused, batch } = request.clone();
+            let UpdateWebhook { url, events, rooms, paused, batch } = request.clone();
             if let Some(rooms) = &rooms {
                 stored.extra = coverage::with_rooms(&stored, rooms, now_ms());
             }
             stored.extra.batch = batch.unwrap_or(stored.extra.batch);
             let old = stored.record.webhook.clone();
-            stored.record.webhook = Webhook {
+            stored.record.webhook = WebhookTarget {
                 url: url.unwrap_or(old.url),
                 events: events.unwrap_or(old.events),
                 rooms: rooms.unwrap_or(old.rooms),
@@ -96,7 +95,7 @@ impl Webhooks {
         rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
     }
 
-    fn check_filters(&self, webhook: &Webhook) -> Result<(), Error> {
+    fn check_filters(&self, webhook: &WebhookTarget) -> Result<(), Error> {
         validate::require(webhook.events.len() <= 32, "field `events`: must have at most 32 items")?;
         validate::require(webhook.rooms.len() <= 200, "field `rooms`: must have at most 200 items")
     }

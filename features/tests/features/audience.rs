@@ -208,7 +208,7 @@ fn a_client_cannot_ask_for_the_viewer_count() {
 fn earlier_and_later_revocations_of_keys_are_reported_once() {
     run(async |host, _moderation| {
         let keys = ApiKeys::new(Registry::new(host.clone()));
-        let request = || CreateApiKey { name: "backend".into(), scopes: vec![ApiScope::Rooms] };
+        let request = || CreateApiKey { name: "backend".into(), scopes: vec![ApiScope::Rooms], workspace: None };
         let earlier = keys.create(request()).await.unwrap().key.id;
         let later = keys.create(request()).await.unwrap().key.id;
         keys.create(request()).await.unwrap();

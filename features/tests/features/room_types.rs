@@ -10,7 +10,7 @@ use schema::client::RoomCommand;
 use schema::content::{Attachment, Custom};
 use schema::event::Message;
 use schema::record::{RoomExtra, Table};
-use schema::rest::{ChangeServerRoom, FullServerRoom, RoomType};
+use schema::rest::{RoomType, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
 use serde_json::{Value, json};
 use store::{Expect, RecordsExt};
@@ -29,8 +29,8 @@ async fn define(moderation: &Moderation, tenant: Option<RoomId>, name: &str, rol
     moderation.room_types.put(tenant, name.to_owned(), serde_json::from_value(roles).unwrap()).await
 }
 
-async fn set_type(host: &Host, moderation: &Moderation, room: RoomId, name: &str) -> Result<FullServerRoom, Error> {
-    let request = ChangeServerRoom { room_type: Some(name.to_owned()), ..ChangeServerRoom::default() };
+async fn set_type(host: &Host, moderation: &Moderation, room: RoomId, name: &str) -> Result<ServerRoom, Error> {
+    let request = UpdateRoom { room_type: Some(name.to_owned()), ..UpdateRoom::default() };
     rooms(host).change(room, request, &moderation.room_types).await
 }
 
@@ -42,7 +42,7 @@ pub async fn limit(host: &Host, moderation: &Moderation, room: RoomId, roles: Va
 
 async fn ensure(host: &Host, tenant: Option<RoomId>, name: &str, member: UserId) -> Result<RoomId, Error> {
     let request = json!({ "external_id": Uuid::now_v7().to_string(), "members": [member], "room_type": name });
-    Ok(rooms(host).ensure_full(tenant, serde_json::from_value(request).unwrap()).await?.room.id)
+    Ok(rooms(host).ensure(tenant, serde_json::from_value(request).unwrap()).await?.id)
 }
 
 fn post() -> RoomCommand {
@@ -177,7 +177,7 @@ fn names_and_the_number_of_types_are_limited_and_an_unknown_type_changes_nothing
         assert_eq!(moderation.room_types.delete(None, &existing).await.unwrap_err().code, ErrorCode::NotFound);
 
         let room = create(host, user(host).await, RoomKind::Group, &[]).await.unwrap();
-        let request = ChangeServerRoom { topic: Some("Refunds".into()), room_type: Some(existing), ..ChangeServerRoom::default() };
+        let request = UpdateRoom { topic: Some("Refunds".into()), room_type: Some(existing), ..UpdateRoom::default() };
         assert!(rooms(host).change(room, request, &moderation.room_types).await.unwrap_err().detail.starts_with("field `room_type`"));
         assert_eq!(rooms(host).get(room).await.unwrap().settings.topic, "");
     });

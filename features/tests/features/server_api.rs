@@ -9,7 +9,7 @@ use features::tenants::Tenants;
 use features::workspaces::Cascade;
 use schema::client::RoomCommand;
 use schema::content::Custom;
-use schema::rest::UpdateRoom;
+use schema::event::SettingsUpdate;
 use schema::{ErrorCode, EventBody, RoomId, RoomKind, RoomSettings, UserId};
 use serde_json::json;
 use store::SimStore;
@@ -22,7 +22,7 @@ fn server_rooms(host: &Host) -> ServerRooms {
     ServerRooms::new(host.clone(), AppData::new(host.clone()))
 }
 
-fn update(fields: serde_json::Value) -> UpdateRoom {
+fn update(fields: serde_json::Value) -> SettingsUpdate {
     serde_json::from_value(fields).unwrap()
 }
 
@@ -52,12 +52,12 @@ fn an_update_keeps_the_other_settings_and_adds_no_event_when_repeated() {
     run(async |host, _| {
         let (rooms, owner) = (server_rooms(host), user(host).await);
         let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
-        rooms.update(room, update(json!({ "topic": "Refunds" }))).await.unwrap();
-        let archived = rooms.update(room, update(json!({ "archived": true }))).await.unwrap();
+        rooms.update_settings(room, update(json!({ "topic": "Refunds" }))).await.unwrap();
+        let archived = rooms.update_settings(room, update(json!({ "archived": true }))).await.unwrap();
         let expected = RoomSettings { name: "Name".into(), topic: "Refunds".into(), archived: true, ..RoomSettings::default() };
         assert_eq!((&archived.settings, archived.head), (&expected, 3));
-        assert_eq!(rooms.update(room, update(json!({ "archived": true }))).await.unwrap(), archived);
-        assert_eq!(rooms.update(room, update(json!({ "name": "Late" }))).await.unwrap_err().code, ErrorCode::Archived);
+        assert_eq!(rooms.update_settings(room, update(json!({ "archived": true }))).await.unwrap(), archived);
+        assert_eq!(rooms.update_settings(room, update(json!({ "name": "Late" }))).await.unwrap_err().code, ErrorCode::Archived);
     });
 }
 
@@ -71,16 +71,16 @@ fn the_cascade_restores_only_the_channels_that_it_archived() {
             cascade(host, room).await;
         }
         let states = async || [rooms.get(closed).await.unwrap().settings.archived, rooms.get(open).await.unwrap().settings.archived];
-        rooms.update(closed, update(json!({ "archived": true }))).await.unwrap();
+        rooms.update_settings(closed, update(json!({ "archived": true }))).await.unwrap();
         cascade(host, closed).await;
         assert_eq!(states().await, [true, false]);
 
-        rooms.update(workspace, update(json!({ "archived": true }))).await.unwrap();
+        rooms.update_settings(workspace, update(json!({ "archived": true }))).await.unwrap();
         cascade(host, workspace).await;
         assert_eq!(states().await, [true, true]);
-        assert_eq!(rooms.update(open, update(json!({ "archived": false }))).await.unwrap_err().code, ErrorCode::Archived);
+        assert_eq!(rooms.update_settings(open, update(json!({ "archived": false }))).await.unwrap_err().code, ErrorCode::Archived);
 
-        rooms.update(workspace, update(json!({ "archived": false }))).await.unwrap();
+        rooms.update_settings(workspace, update(json!({ "archived": false }))).await.unwrap();
         cascade(host, workspace).await;
         assert_eq!(states().await, [true, false]);
     });
@@ -138,7 +138,7 @@ fn paging_with_a_filter_finds_each_matching_room_once() {
         let workspace = create(host, bob, RoomKind::Workspace, &[]).await.unwrap();
         let group = async |members: &[UserId]| create(host, bob, RoomKind::Group, members).await.unwrap();
         let (shared, archived, deleted) = (group(&[ann]).await, group(&[]).await, group(&[ann]).await);
-        rooms.update(archived, update(json!({ "name": "Étude", "archived": true }))).await.unwrap();
+        rooms.update_settings(archived, update(json!({ "name": "Étude", "archived": true }))).await.unwrap();
         submit(host, UserId::SYSTEM, deleted, RoomCommand::DeleteRoom).await.unwrap();
         (ann, workspace, channel(host, bob, workspace).await, [shared, archived])
     });

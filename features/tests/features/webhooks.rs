@@ -50,7 +50,7 @@ fn service(node: &Process) -> (Webhooks, Registry) {
 }
 
 fn create(node: &Process, webhooks: &Webhooks, request: Value) -> Result<IntegrationId, ErrorCode> {
-    let created = node.runtime.block_on(webhooks.create_full(serde_json::from_value(request).unwrap()));
+    let created = node.runtime.block_on(webhooks.create(serde_json::from_value(request).unwrap()));
     created.map(|created| created.webhook.webhook.id).map_err(|error| error.code)
 }
 
@@ -84,7 +84,7 @@ fn a_new_webhook_stores_cursors_only_for_active_rooms_that_it_covers() {
 
     // A room that joins the filter starts now, although it has no cursor.
     pass_recent_events();
-    node.runtime.block_on(webhooks.update_full(one, serde_json::from_value(json!({ "rooms": rooms[..2] })).unwrap())).unwrap();
+    node.runtime.block_on(webhooks.update(one, serde_json::from_value(json!({ "rooms": rooms[..2] })).unwrap())).unwrap();
     cluster.post(rooms[1]);
     let received = || BTreeSet::from_iter(bodies.lock().iter().map(|body| format!("{} {}", body["data"]["room"], body["data"]["seq"])));
     let expected = BTreeSet::from([format!("\"{}\" 2", rooms[0]), format!("\"{}\" 3", rooms[1])]);
@@ -121,14 +121,14 @@ fn the_batch_setting_survives_other_changes() {
     let (webhooks, _) = service(node);
     let id = create(node, &webhooks, json!({ "url": endpoint().0 })).unwrap();
     let update = |request: Value| {
-        let updated = node.runtime.block_on(webhooks.update_full(id, serde_json::from_value(request).unwrap()));
+        let updated = node.runtime.block_on(webhooks.update(id, serde_json::from_value(request).unwrap()));
         updated.map(|webhook| webhook.batch).map_err(|error| error.code)
     };
     assert_eq!(update(json!({ "batch": false })), Ok(false));
     assert_eq!(update(json!({ "batch": true })), Ok(true));
     node.runtime.block_on(webhooks.rotate_secret(id)).unwrap();
     node.runtime.block_on(webhooks.set_dead_letter_policy(id, DeadLetterPolicy { after_attempts: Some(3) })).unwrap();
-    node.runtime.block_on(webhooks.update_full(id, serde_json::from_value(json!({ "paused": true })).unwrap())).unwrap();
+    node.runtime.block_on(webhooks.update(id, serde_json::from_value(json!({ "paused": true })).unwrap())).unwrap();
     assert_eq!(update(json!({ "rooms": [RoomId::from_bytes([1; 16])] })), Ok(true));
 }
 
@@ -141,7 +141,7 @@ fn a_backlog_arrives_in_order_in_full_batches() {
     let (url, bodies) = endpoint();
     let (webhooks, _) = service(node);
     let request = json!({ "url": url, "events": ["message.created"], "batch": true });
-    node.runtime.block_on(webhooks.create_full(serde_json::from_value(request).unwrap())).unwrap();
+    node.runtime.block_on(webhooks.create(serde_json::from_value(request).unwrap())).unwrap();
     let posted = Vec::from_iter((0..150).map(|_| cluster.post(room)));
     cluster.project();
     node.runtime.spawn(webhooks.clone().run());

@@ -99,7 +99,7 @@ impl Api {
         let name = name.to_owned();
         let password = password.to_owned();
         let label = "loadtest".to_owned();
-        let body = LogIn { name, password, device, label };
+        let body = LogIn { name, password, device, label, code: None };
         self.call(Method::POST, "/v1/auth/login", Some(to_json(&body))).await
     }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::account::hash_bytes;
 use super::{Extended, Key, Record, Table};
 use crate::content::Custom;
-use crate::rest::{ApiScope, BeforeSendHook, DeadLetter, IncomingWebhook, RemoteCommand, RoomType, Webhook, WebhookDelivery};
+use crate::rest::{ApiScope, BeforeSendHook, DeadLetter, IncomingWebhook, RemoteCommand, RoomType, WebhookDelivery, WebhookEventType};
 use crate::{IntegrationId, RoomId, UserId};
 
 /// Stores all records of a type in one partition of `Integrations`, sorted by a field.
@@ -49,9 +49,20 @@ pub struct ApiKeyRecord {
     pub revoked_at: Option<u64>,
 }
 
+/// Where a webhook sends, and which events.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookTarget {
+    pub id: IntegrationId,
+    pub url: String,
+    pub events: Vec<WebhookEventType>,
+    pub rooms: Vec<RoomId>,
+    pub paused: bool,
+    pub created_at: u64,
+}
+
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WebhookRecord {
-    pub webhook: Webhook,
+    pub webhook: WebhookTarget,
     pub secret: String,
     /// The secret before the last rotation, and the time until which it also signs.
     pub previous: Option<(String, u64)>,

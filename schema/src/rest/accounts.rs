@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Profile;
 use crate::UserId;
 
 /// Who may create an account.
@@ -23,46 +22,6 @@ pub enum DirectoryScope {
     #[default]
     All,
     Workspace,
-}
-
-// The next three types extend released structs without breaking their literals. Those in `people` extend them in turn.
-
-/// `PATCH /v1/me`: omitted fields stay unchanged.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ChangeProfile"))]
-#[serde(deny_unknown_fields)]
-pub struct UpdateProfile {
-    /// The display name. An empty string resets it to the username.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub display: Option<String>,
-    /// The username. The previous one becomes available to others.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// One line of up to 140 characters. An empty string clears it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status_text: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub hide_last_seen: Option<bool>,
-}
-
-/// A user's names, presence and status text.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "Profile"))]
-pub struct UserProfile {
-    #[serde(flatten)]
-    pub profile: Profile,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub status_text: String,
-    /// Present only in the caller's own profile.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub hide_last_seen: bool,
-}
-
-/// `GET /v1/users`
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "Profiles"))]
-pub struct UserProfiles {
-    pub users: Vec<UserProfile>,
 }
 
 request_bodies! {

@@ -4,22 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::DeviceId;
 
-// Extends the released `LogIn` without breaking its literals, and takes its name in the API documents.
-/// `POST /v1/auth/login`
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "LogIn"))]
-#[serde(deny_unknown_fields)]
-pub struct PasswordLogIn {
-    pub name: String,
-    pub password: String,
-    pub device: DeviceId,
-    #[serde(default)]
-    pub label: String,
-    /// A TOTP or recovery code. Repeat the request with it after `totp_required`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub code: Option<String>,
-}
-
 request_bodies! {
     /// `POST /v1/auth/exchange`
     ExchangeToken {

@@ -27,6 +27,9 @@ response_bodies! {
         last_message: Option<FinishedMessage>,
         /// Up to 10 members, ordered by id. `members` is the full count.
         participants: Vec<Participant>,
+        /// Sorted. Absent if the room has none.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        labels: Vec<String>,
     }
     /// A member of a room, or the author of a message.
     Participant {
@@ -117,26 +120,6 @@ response_bodies! {
         /// Whether the caller is among those who reacted.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         own: bool,
-    }
-}
-
-response_bodies! {
-    /// A page of a user's rooms, the most recently active first.
-    #[cfg_attr(feature = "generate", schemars(rename = "InboxPage"))]
-    FullInboxPage {
-        rooms: Vec<FullInboxRoom>,
-        /// Absent on the last page. A filtered page can be short or empty and still have one.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        cursor: Option<String>,
-    }
-    /// A room's state, with what a conversation list shows.
-    #[cfg_attr(feature = "generate", schemars(rename = "InboxRoom"))]
-    FullInboxRoom {
-        #[serde(flatten)]
-        row: InboxRoom,
-        /// Sorted. Absent if the room has none.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        labels: Vec<String>,
     }
 }
 

@@ -213,7 +213,7 @@ response_bodies! {
         /// Names of attached files.
         files: Vec<String>,
     }
-    /// A report with the conversation around it, read from current history. Deleted messages are left out.
+    /// A report with the messages around it.
     ReportContext {
         report: MessageReport,
         room_name: String,
@@ -221,6 +221,9 @@ response_bodies! {
         /// Whether the message is encrypted and its `text` comes from the reporters. The server cannot check that text.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         revealed: bool,
+        /// The message's text each time it was reported, without repeats. It outlasts edits and deletion, until the report is resolved.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reported: Vec<String>,
     }
     /// A timeout or ban.
     Sanction {
@@ -246,6 +249,12 @@ response_bodies! {
         exempt: bool,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         sanction: Option<Sanction>,
+        /// What the room's type denies the caller.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        denied: Vec<crate::authz::Right>,
+        /// The workspace whose rules and sanctions cover the room, and whose moderators get its reports. Absent if only the server's do.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        scope: Option<crate::RoomId>,
     }
     /// The result of one step of a bulk deletion.
     BulkDeleted {
@@ -275,12 +284,6 @@ response_bodies! {
         entries: Vec<AuditEntry>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,
-    }
-    /// Newest first. A filtered page can be short or empty and still have a `cursor`.
-    #[cfg_attr(feature = "generate", schemars(rename = "AuditEntries"))]
-    NamedAuditEntries {
-        #[serde(flatten)]
-        page: AuditEntries,
         /// The current names of the page's rooms, rules, API keys and webhooks, by id, where the caller may see them. A channel's starts with `#`.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         names: BTreeMap<String, String>,

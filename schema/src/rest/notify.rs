@@ -125,9 +125,9 @@ request_bodies! {
 
 /// A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "CreatePushSubscription"))]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-pub struct FullCreatePushSubscription {
+pub struct CreatePushSubscription {
     /// `web` by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<PushProvider>,
@@ -162,20 +162,13 @@ response_bodies! {
         /// The name of the signed-in device.
         label: String,
         created_at: u64,
-    }
-    /// A user's push subscriptions.
-    PushSubscriptions { subscriptions: Vec<PushSubscriptionInfo> }
-    /// A device that receives pushes. Its address and keys are never returned.
-    #[cfg_attr(feature = "generate", schemars(rename = "PushSubscriptionInfo"))]
-    FullPushSubscriptionInfo {
-        #[serde(flatten)]
-        info: PushSubscriptionInfo,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         data_only: bool,
     }
     /// A user's push subscriptions.
-    #[cfg_attr(feature = "generate", schemars(rename = "PushSubscriptions"))]
-    FullPushSubscriptions { subscriptions: Vec<FullPushSubscriptionInfo> }
+    PushSubscriptions {
+        subscriptions: Vec<PushSubscriptionInfo>,
+    }
     /// A daily period without pushes. It can cross midnight.
     QuietHours {
         enabled: bool,

@@ -1,10 +1,8 @@
 //! Bodies for account recovery: what an account's sessions have left behind, and changes to its credentials.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKey, ApiKeys};
+use super::ApiKey;
 use crate::UserId;
 
 /// A kind of item that an operator's password reset, or disabling the account, suspends.
@@ -63,14 +61,5 @@ response_bodies! {
         changes: Vec<CredentialChange>,
         /// False if the account's own issuer does not permit other identities; see `auth.linking_issuers`.
         can_link: bool,
-    }
-    /// `GET /v1/admin/api-keys`
-    #[cfg_attr(feature = "generate", schemars(rename = "ApiKeys"))]
-    AttributedApiKeys {
-        #[serde(flatten)]
-        list: ApiKeys,
-        /// The creator of each active key, by its id. Absent for a key from the command line or from release 0.3.0 or earlier.
-        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-        creators: BTreeMap<String, UserId>,
     }
 }

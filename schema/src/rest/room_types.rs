@@ -1,13 +1,10 @@
-//! Bodies for room types, and the later fields of the released bodies that describe a room.
+//! Bodies for room types, and for what they allow a user in a room.
 
 use serde::{Deserialize, Serialize};
 
-use super::{EnsureRoom, PostingStatus, ServerRoom};
+use crate::Role;
 use crate::authz::{Denials, Right};
-use crate::content::Custom;
-use crate::event::RequestedSettings;
 use crate::server::RoomState;
-use crate::{Role, RoomKind, RoomSettings, UserId};
 
 request_bodies! {
     /// `PUT /v1/server/room-types/{room_type}`: an omitted role is limited like the next higher one.
@@ -66,91 +63,6 @@ response_bodies! {
         room_type: Option<String>,
         /// What the user's role and the room's type allow. Archiving, sanctions, blocks and posting limits can refuse more.
         rights: Vec<Right>,
-    }
-    /// What restricts the caller's posts in a room.
-    #[cfg_attr(feature = "generate", schemars(rename = "PostingStatus"))]
-    FullPostingStatus {
-        #[serde(flatten)]
-        status: PostingStatus,
-        /// What the room's type denies the caller.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        denied: Vec<Right>,
-        /// The workspace whose rules and sanctions cover the room, and whose moderators get its reports. Absent if only the server's do.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        scope: Option<crate::RoomId>,
-    }
-    #[cfg_attr(feature = "generate", schemars(rename = "ServerRoom"))]
-    FullServerRoom {
-        #[serde(flatten)]
-        room: ServerRoom,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        room_type: Option<String>,
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        labels: Vec<String>,
-    }
-    /// A page of rooms. It may be short or empty although more follow.
-    #[cfg_attr(feature = "generate", schemars(rename = "ServerRoomList"))]
-    FullServerRoomList {
-        rooms: Vec<FullServerRoom>,
-        /// Absent on the last page.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        cursor: Option<String>,
-    }
-}
-
-// These two repeat the fields of the released requests, because a flattened type's errors would not name the field.
-
-/// `POST /v1/server/rooms`: all fields except `external_id` apply only when the room is created.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "EnsureRoom"))]
-#[serde(deny_unknown_fields)]
-pub struct NewServerRoom {
-    /// The room's id in your system, such as `ticket-42`. Required, except for a direct room, which has none.
-    #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 512)))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub external_id: Option<String>,
-    /// Defaults to `group`. A `direct` room is identified by its two `members`, and has no `owner` or `settings`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kind: Option<RoomKind>,
-    #[serde(default, deserialize_with = "RequestedSettings::deserialize")]
-    pub settings: RoomSettings,
-    /// Without it, the room has no owner.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub owner: Option<UserId>,
-    #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
-    #[serde(default)]
-    pub members: Vec<UserId>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub custom: Option<Custom>,
-    /// The name of one of the tenant's or the server's room types.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub room_type: Option<String>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub labels: Vec<String>,
-}
-
-/// `PATCH /v1/server/rooms/{room}`: omitted fields keep their values.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "UpdateRoom"))]
-#[serde(deny_unknown_fields)]
-pub struct ChangeServerRoom {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub topic: Option<String>,
-    /// Only for channels.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub public: Option<bool>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub archived: Option<bool>,
-    /// The name of one of the tenant's or the server's room types. An empty string removes the type.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub room_type: Option<String>,
-}
-
-impl From<EnsureRoom> for NewServerRoom {
-    fn from(EnsureRoom { external_id, kind, settings, owner, members, custom }: EnsureRoom) -> Self {
-        Self { external_id: Some(external_id), kind, settings, owner, members, custom, room_type: None, labels: Vec::new() }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ReportContext, SignUpMode};
+use super::SignUpMode;
 use crate::{RoomId, UserId};
 
 /// Settings that administrators change at run time.
@@ -57,15 +57,4 @@ response_bodies! {
     RoomRequests {
         requests: Vec<RoomRequest>,
     }
-}
-
-/// A report with the messages around it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ReportContext"))]
-pub struct ReportDetails {
-    #[serde(flatten)]
-    pub context: ReportContext,
-    /// The message's text each time it was reported, without repeats. It outlasts edits and deletion, until the report is resolved.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub reported: Vec<String>,
 }

@@ -26,7 +26,7 @@ macro_rules! with_inbox_routes {
                     CURSOR,
                     LIMIT,
                 ])
-                .response::<FullInboxPage>()
+                .response::<InboxPage>()
                 .description("Rooms are ordered by `at`, the time of their latest event. Workspaces are not listed. Continue until a page \
 has no `cursor`.");
             put "/v1/me/hidden/{room}" => inbox::hide,

@@ -28,11 +28,11 @@ macro_rules! with_integration_routes {
     ($callback:ident) => { $callback! {
         get "/v1/admin/api-keys" => integration::api_keys::list,
             operation("apiKeys", "admin", Rate::Read, Access::Admin, "List API keys")
-            .response::<AttributedApiKeys>().errors(&[Forbidden])
+            .response::<ApiKeys>().errors(&[Forbidden])
             .description("Requires an administrator.");
         post "/v1/admin/api-keys" => integration::api_keys::create,
             operation("createApiKey", "admin", Rate::Admin, Access::Admin, "Create an API key")
-            .sensitive().audited().request::<NewApiKey>().response::<CreatedApiKey>().errors(&[Forbidden, NotFound, ReadOnly])
+            .sensitive().audited().request::<CreateApiKey>().response::<CreatedApiKey>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an administrator.");
         delete "/v1/admin/api-keys/{key}" => integration::api_keys::revoke,
             operation("revokeApiKey", "admin", Rate::Admin, Access::Admin, "Revoke an API key")
@@ -41,7 +41,7 @@ macro_rules! with_integration_routes {
 
         post "/v1/server/users" => integration::users::upsert,
             operation("upsertUser", "server", Rate::ApiKey, Access::Key(ApiScope::Users), "Create or update a user by your own id")
-            .request::<UserUpsert>().response::<ServerUser>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
+            .request::<UpsertUser>().response::<ServerUser>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
             .description("Requires an API key with the `users` scope.");
         get "/v1/server/users" => integration::lists::users,
             operation("serverUsers", "server", Rate::ApiKey, Access::Key(ApiScope::Users), "List users")
@@ -61,7 +61,7 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `users` scope.");
         post "/v1/server/users/{user}/tokens" => integration::users::issue_token,
             operation("issueToken", "server", Rate::ApiKey, Access::Key(ApiScope::Tokens), "Issue a user's tokens")
-            .request::<TokenOptions>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly])
+            .request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `tokens` scope. Refused for administrators.");
         post "/v1/server/users/{user}/disconnect" => integration::users::disconnect,
             operation("disconnectUser", "server", Rate::ApiKey, Access::Key(ApiScope::Users), "Sign a user out on all devices")
@@ -69,21 +69,21 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `users` scope. The user's WebSockets close with code 4102.");
         post "/v1/server/rooms" => integration::rooms::ensure,
             operation("ensureRoom", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Get or create a room")
-            .request::<NewServerRoom>().response::<FullServerRoom>().errors(&[Forbidden, NotFound, ReadOnly, Archived, NameTaken, IdConflict])
+            .request::<EnsureRoom>().response::<ServerRoom>().errors(&[Forbidden, NotFound, ReadOnly, Archived, NameTaken, IdConflict])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms/{room}" => integration::rooms::show,
             operation("serverRoom", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Get a room")
-            .response::<FullServerRoom>().errors(&[Forbidden, NotFound])
+            .response::<ServerRoom>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms" => integration::lists::rooms,
             operation("serverRooms", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "List rooms")
-            .query(ROOM_FILTERS).response::<FullServerRoomList>().errors(&[Forbidden, NotFound])
+            .query(ROOM_FILTERS).response::<ServerRoomList>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope. Continue until a page has no `cursor`, also after an empty page. \
                 A new room can take a few seconds to appear.");
         patch "/v1/server/rooms/{room}" => integration::rooms::update,
             operation("updateServerRoom", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms),
                 "Rename, archive or restore a room, or set its type")
-            .audited().request::<ChangeServerRoom>().response::<FullServerRoom>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
+            .audited().request::<UpdateRoom>().response::<ServerRoom>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
             .description("Requires an API key with the `rooms` scope. A direct room has no settings.");
         delete "/v1/server/rooms/{room}" => integration::rooms::delete,
             operation("deleteServerRoom", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Delete a room")
@@ -133,11 +133,11 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/rooms/{room}/messages" => integration::messages::post_system,
             operation("postSystemMessage", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post a system message")
-            .ordered().request::<FullSystemMessage>()
+            .ordered().request::<SystemMessage>()
             .description("Requires an API key with the `messages` scope. The author is the system user, who needs no membership.");
         patch "/v1/server/rooms/{room}/messages/{seq}" => integration::messages::edit,
             operation("serverEdit", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Edit any message's text or custom data")
-            .ordered().audited().request::<UpdateMessage>()
+            .ordered().audited().request::<EditMessage>()
             .description("Requires an API key with the `messages` scope. Each field makes one event, and the response describes the last.");
         delete "/v1/server/rooms/{room}/messages/{seq}" => integration::messages::delete,
             operation("serverDelete", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Delete a message")
@@ -145,11 +145,11 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/messages" => integration::messages::post,
             operation("serverPost", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post as a user or bot")
-            .ordered().request::<FullServerMessage>()
+            .ordered().request::<ServerMessage>()
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/messages/batch" => integration::message_batch::post,
             operation("postBatch", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post up to 1,000 messages")
-            .headers(&["Idempotency-Key"]).request::<FullMessageBatch>().response::<BatchResults>().errors(&[Forbidden, NotFound])
+            .headers(&["Idempotency-Key"]).request::<MessageBatch>().response::<BatchResults>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Unless the \
                 batch is `ordered`, each succeeds or fails on its own. A batch that imports messages with `origin` is ordered by default, \
                 and the audit log records it.");
@@ -168,13 +168,13 @@ macro_rules! with_integration_routes {
 
         get "/v1/webhooks" => integration::webhooks::list,
             operation("webhooks", "webhooks", Rate::Read, Access::Operator(ApiScope::Webhooks), "List webhooks and the before-send hook")
-            .response::<FullWebhooks>().errors(&[Forbidden]);
+            .response::<Webhooks>().errors(&[Forbidden]);
         post "/v1/webhooks" => integration::webhooks::create,
             operation("createWebhook", "webhooks", Rate::Admin, Access::Operator(ApiScope::Webhooks), "Create a webhook")
-            .sensitive().audited().request::<FullCreateWebhook>().response::<FullCreatedWebhook>().errors(&[Forbidden, ReadOnly]);
+            .sensitive().audited().request::<CreateWebhook>().response::<CreatedWebhook>().errors(&[Forbidden, ReadOnly]);
         patch "/v1/webhooks/{webhook}" => integration::webhooks::update,
             operation("updateWebhook", "webhooks", Rate::Admin, Access::Operator(ApiScope::Webhooks), "Change, pause or resume a webhook")
-            .sensitive().audited().request::<FullUpdateWebhook>().response::<FullWebhook>().errors(&[Forbidden, NotFound, ReadOnly]);
+            .sensitive().audited().request::<UpdateWebhook>().response::<Webhook>().errors(&[Forbidden, NotFound, ReadOnly]);
         delete "/v1/webhooks/{webhook}" => integration::webhooks::delete,
             operation("deleteWebhook", "webhooks", Rate::Admin, Access::Operator(ApiScope::Webhooks), "Delete a webhook")
             .audited().errors(&[Forbidden, NotFound, ReadOnly]);
@@ -226,7 +226,7 @@ macro_rules! with_integration_routes {
             .description("Disables the account and deletes its incoming webhooks and commands. Its messages stay.");
         post "/v1/bots/{user}/tokens" => integration::bots::issue_token,
             operation("issueBotToken", "bots", Rate::Admin, Access::Operator(ApiScope::Bots), "Issue a bot's tokens")
-            .sensitive().audited().request::<TokenOptions>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
+            .sensitive().audited().request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
         get "/v1/incoming-webhooks" => integration::incoming::list,
             operation("incomingWebhooks", "bots", Rate::Read, Access::Operator(ApiScope::Bots), "List incoming webhooks")
             .response::<IncomingWebhooks>().errors(&[Forbidden]);

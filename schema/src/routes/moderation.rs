@@ -56,7 +56,7 @@ macro_rules! with_moderation_routes {
             .response::<MessageReports>().errors(&[Forbidden, NotFound]);
         get "/v1/reports/{report}" => moderation::reports::context,
             operation("report", "moderation", Rate::Read, Access::Moderator, "Get a report with its context")
-            .response::<ReportDetails>().errors(&[NotFound])
+            .response::<ReportContext>().errors(&[NotFound])
             .description("The author of the reported message never sees `reporters`.");
         post "/v1/reports/{report}/resolve" => moderation::reports::resolve,
             operation("resolveReport", "moderation", Rate::Event, Access::Moderator, "Close a report")
@@ -65,7 +65,7 @@ macro_rules! with_moderation_routes {
 
         post "/v1/moderation/{scope}/profiles/{user}/clear" => moderation::profiles::clear,
             operation("clearProfile", "moderation", Rate::Event, Access::Moderator, "Clear a user's profile")
-            .audited().request::<ClearProfile>().response::<FullProfile>().errors(&[Forbidden, NotFound, ReadOnly])
+            .audited().request::<ClearProfile>().response::<Profile>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Removes the display name, status and picture. A workspace can clear only the users of its own tenant.");
 
         get "/v1/moderation/{scope}/sanctions" => moderation::sanctions::list,
@@ -84,7 +84,7 @@ macro_rules! with_moderation_routes {
 
         get "/v1/rooms/{room}/posting" => moderation::rooms::posting,
             operation("postingStatus", "moderation", Rate::Read, Access::UserOrKey(ApiScope::Moderation), "Get your posting limits")
-            .response::<FullPostingStatus>().errors(&[NotFound])
+            .response::<PostingStatus>().errors(&[NotFound])
             .description("For members, moderators, and signed-in viewers of an open room.");
         put "/v1/rooms/{room}/posting" => moderation::rooms::set_posting,
             operation("setPostingLimits", "moderation", Rate::Event, Access::Moderator, "Set slow mode and announcement-only mode")
@@ -127,7 +127,7 @@ macro_rules! with_moderation_routes {
                 optional("involving", "string", "An id that must be the actor or one of the targets."),
                 CURSOR, LIMIT,
             ])
-            .response::<NamedAuditEntries>().errors(&[Forbidden, NotFound]);
+            .response::<AuditEntries>().errors(&[Forbidden, NotFound]);
         get "/v1/admin/engagement" => moderation::engagement::summary,
             operation("engagement", "admin", Rate::Read, Access::Admin, "Get daily activity for 30 days")
             .response::<EngagementSummary>().errors(&[Forbidden]);

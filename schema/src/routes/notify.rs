@@ -18,10 +18,10 @@ macro_rules! with_notify_routes {
             .response::<NotifyCapabilities>();
         get "/v1/push/subscriptions" => notify::push::list,
             operation("pushSubscriptions", "notifications", Rate::Read, Access::User, "List your push subscriptions")
-            .response::<FullPushSubscriptions>();
+            .response::<PushSubscriptions>();
         post "/v1/push/subscriptions" => notify::push::subscribe,
             operation("subscribePush", "notifications", Rate::Event, Access::User, "Receive pushes on this device")
-            .request::<FullCreatePushSubscription>().response::<FullPushSubscriptionInfo>().errors(&[Forbidden, ReadOnly])
+            .request::<CreatePushSubscription>().response::<PushSubscriptionInfo>().errors(&[Forbidden, ReadOnly])
             .description("Replaces this login's earlier subscription with the same provider. The subscription ends with the login.");
         delete "/v1/push/subscriptions/{subscription}" => notify::push::unsubscribe,
             operation("unsubscribePush", "notifications", Rate::Write, Access::User, "Delete a push subscription").errors(&[NotFound, ReadOnly]);

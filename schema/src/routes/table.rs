@@ -39,7 +39,7 @@ macro_rules! with_routes {
                 The code of a workspace link also joins that workspace; accept the link afterwards to confirm the join. \
                 The refresh token is set as a cookie, or returned in the body with `Hubbub-Client: native`.");
         post "/v1/auth/login" => auth::log_in, operation("logIn", "sign-in", Rate::Public, Access::Public, "Sign in on a device")
-            .headers(&["HubbubClient"]).request::<PasswordLogIn>().response::<Tokens>()
+            .headers(&["HubbubClient"]).request::<LogIn>().response::<Tokens>()
             .errors(&[WrongPassword, TotpRequired, TotpSetupRequired, WrongCode, Forbidden, ReadOnly])
             .description("An unknown username and a wrong password get the same response. Failed attempts are rate limited.");
         post "/v1/auth/refresh" => auth::refresh,
@@ -131,9 +131,9 @@ macro_rules! with_routes {
             .description("Refused while the workspace has an enabled owner.");
 
         get "/v1/me" => users::me, operation("me", "people", Rate::Read, Access::User, "Get your profile")
-            .response::<FullProfile>();
+            .response::<Profile>();
         patch "/v1/me" => users::change_me, operation("changeMe", "people", Rate::Event, Access::Publish, "Update your profile")
-            .request::<ProfileChanges>().response::<FullProfile>().errors(&[NameTaken, ReadOnly])
+            .request::<ChangeProfile>().response::<Profile>().errors(&[NameTaken, ReadOnly])
             .description("The signal `profile` announces a new name or status to your devices and rooms.");
         get "/v1/users" => users::users, operation("users", "people", Rate::Read, Access::User, "Look up or search users")
             .query(&[
@@ -142,7 +142,7 @@ macro_rules! with_routes {
                 optional("workspace", "string", "Search only the members of this workspace."),
                 optional("limit", "integer", "Maximum number of search results: 20 by default, at most 200."),
             ])
-            .response::<FullProfiles>().errors(&[NotFound, TooLong])
+            .response::<Profiles>().errors(&[NotFound, TooLong])
             .description("Pass exactly one of `ids` and `q`. The server may limit searches to users who share a workspace with you.");
         get "/v1/me/affiliations" => users::affiliations,
             operation("affiliations", "people", Rate::Read, Access::User, "Get the workspaces that you share with users")
@@ -236,7 +236,7 @@ macro_rules! with_routes {
             .ordered().request::<PostMessage>();
         patch "/v1/rooms/{room}/messages/{seq}" => messages::edit,
             operation("edit", "messages", Rate::Event, Access::Delegated(Action::EditMessage { own: true }), "Edit your message")
-            .ordered().request::<UpdateMessage>()
+            .ordered().request::<EditMessage>()
             .description("Replaces the text, the custom data, or both. Each makes one event, and the response describes the last.");
         delete "/v1/rooms/{room}/messages/{seq}" => messages::delete,
             operation("deleteMessage", "messages", Rate::Event, Access::Delegated(Action::DeleteMessage { own: true }), "Delete a message")

@@ -24,13 +24,13 @@ fn request_bodies_match_the_golden_files() {
     let (display, invite) = (String::new(), Some("hi_code".to_owned()));
     check("sign_up_invited", &SignUp { name: name.clone(), display, password: password.clone(), device, label: label.clone(), invite });
     check("transfer_room", &TransferRoom { user: bob() });
-    check("log_in", &LogIn { name, password, device, label });
+    check("log_in", &LogIn { name, password, device, label, code: None });
     check("refresh", &Refresh { refresh: Some("hr_token".into()), device: None });
     check("refresh_of_a_device", &Refresh { refresh: Some("hr_token".into()), device: Some(device) });
     check("make_invite", &MakeInvite { uses: 5, days: 30, note: "the team".into() });
     check("refresh_of_a_browser", &Refresh { refresh: None, device: None });
     check("change_password", &ChangePassword { old: "correct horse".into(), new: "battery staple".into() });
-    check("change_profile", &ChangeProfile { display: "Ann".into() });
+    check("change_profile", &ChangeProfile { display: Some("Ann".into()), ..ChangeProfile::default() });
     let (kind, members) = (RoomKind::Channel, vec![bob()]);
     check("create_room", &CreateRoom { room: Some(room()), kind, settings: settings(), members: members.clone() });
     check("create_room_direct", &CreateRoom { room: None, kind: RoomKind::Direct, settings: RoomSettings::default(), members });
@@ -42,7 +42,7 @@ fn request_bodies_match_the_golden_files() {
         "post_message_bare",
         &PostMessage { text: "hi".into(), reply: None, after: None, attachments: Vec::new(), thread: None, custom: None },
     );
-    check("edit_message", &EditMessage { text: TEXT.into() });
+    check("edit_message", &EditMessage { text: Some(TEXT.into()), custom: None });
     check("put_member", &PutMember { role: Some(Role::Moderator) });
     check("put_member_invite", &PutMember { role: None });
     check("put_read", &PutRead { seq: 41, ordinal: 30 });
@@ -54,8 +54,19 @@ fn user_response_bodies_match_the_golden_files() {
     check("tokens_of_a_browser", &Tokens { refresh: None, ..tokens.clone() });
     check("tokens", &tokens);
     check("ticket", &Ticket { ticket: "ht_once".into(), expires_in_s: 30 });
-    let profile =
-        Profile { id: ann(), name: "Ann".into(), display: "Ann B.".into(), admin: true, status: Status::Offline, last_seen: Some(AT) };
+    let profile = Profile {
+        id: ann(),
+        name: "Ann".into(),
+        display: "Ann B.".into(),
+        admin: true,
+        status: Status::Offline,
+        last_seen: Some(AT),
+        status_text: String::new(),
+        hide_last_seen: false,
+        status_until: None,
+        disabled: false,
+        bot: false,
+    };
     check("profiles", &Profiles { users: vec![profile.clone()] });
     check("profile", &profile);
     let (label, address) = ("Firefox on Linux".into(), "192.0.2.7".into());

@@ -6,7 +6,7 @@ use features::integrations::Registry;
 use features::server_api::ApiKeys;
 use hubbub_auth::Auth;
 use schema::IntegrationId;
-use schema::rest::{CreateApiKey, NewApiKey};
+use schema::rest::CreateApiKey;
 use serde::{Deserialize, Serialize};
 
 use super::{AdminResponse, Refused};
@@ -17,7 +17,6 @@ pub enum ApiKeyAdminCommand {
     Create(CreateApiKey),
     List,
     Revoke(IntegrationId),
-    CreateLimited(NewApiKey),
 }
 
 pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
@@ -28,10 +27,6 @@ pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> R
             ApiKeys::validate(&request).map_err(refused)?;
             auth.close_setup().await?;
             keys.create(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
-        }
-        ApiKeyAdminCommand::CreateLimited(request) => {
-            auth.close_setup().await?;
-            keys.issue(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
         }
         ApiKeyAdminCommand::List => keys.list().await.map(|keys| AdminResponse::ApiKeys { keys }).map_err(refused),
         ApiKeyAdminCommand::Revoke(id) => keys.revoke(id).await.map(|()| AdminResponse::Done {}).map_err(refused),

@@ -2,14 +2,14 @@
 
 use features::personal::RoomData;
 use schema::refusal::RequestError;
-use schema::rest::ProfileChanges;
+use schema::rest::ChangeProfile;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Auth, Error, Serving, name};
 
 impl Auth {
     /// The texts that these changes would publish. Clearing or repeating a name publishes nothing. Errors: `Rule`, `NotFound`.
-    pub async fn published_by(&self, user: UserId, changes: &ProfileChanges) -> Result<Vec<String>, Error> {
+    pub async fn published_by(&self, user: UserId, changes: &ChangeProfile) -> Result<Vec<String>, Error> {
         let current = self.user(user).await?.ok_or(Error::NotFound)?;
         let name = changes.name.as_deref().map(str::trim).filter(|name| *name != current.name);
         name.map(name::check_username).transpose()?;
@@ -26,7 +26,7 @@ impl Auth {
             let name = format!("{:010x}", rand::random::<u64>() >> 24);
             self.set_names(user, Some(&name), Some("")).await?;
         }
-        let cleared = ProfileChanges { display: Some(String::new()), status_text: Some(String::new()), ..ProfileChanges::default() };
+        let cleared = ChangeProfile { display: Some(String::new()), status_text: Some(String::new()), ..ChangeProfile::default() };
         self.change_profile(user, cleared).await
     }
 

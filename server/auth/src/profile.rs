@@ -3,7 +3,7 @@
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;
 use schema::record::{StoredUserSettings, User, UserSettings};
-use schema::rest::{ProfileChanges, UpdateProfile};
+use schema::rest::ChangeProfile;
 use store::ephemeral::Budget;
 use store::{Expect, Put, RecordsExt};
 
@@ -15,15 +15,9 @@ const RENAMES: Budget = Budget { name: "rename", burst: 20, interval_ms: 60_000 
 const STATUS_MS_MAX: u64 = 366 * 86_400_000;
 
 impl Auth {
-    /// Like `change_profile`, for a status that does not expire.
-    pub async fn update_profile(&self, user: UserId, update: UpdateProfile) -> Result<(), Error> {
-        let UpdateProfile { display, name, status_text, hide_last_seen } = update;
-        self.change_profile(user, ProfileChanges { display, name, status_text, status_until: None, hide_last_seen }).await
-    }
-
     /// Validates every field before it changes any. Errors: `Rule`, `NameTaken`, `Limited`, `NotFound`, `Again`.
-    pub async fn change_profile(&self, user: UserId, changes: ProfileChanges) -> Result<(), Error> {
-        let ProfileChanges { display, name, status_text, status_until, hide_last_seen } = changes;
+    pub async fn change_profile(&self, user: UserId, changes: ChangeProfile) -> Result<(), Error> {
+        let ChangeProfile { display, name, status_text, status_until, hide_last_seen } = changes;
         let display = display.as_deref().map(name::check_display).transpose()?;
         let status_text = status_text.as_deref().map(name::check_status_text).transpose()?;
         if status_until.is_some() && status_text.as_deref().is_none_or(str::is_empty) {

@@ -60,7 +60,7 @@ impl Auth {
 
     /// Errors: `Rule`, `NotFound`, `Again`.
     pub async fn change_display(&self, user: UserId, display: &str) -> Result<rest::Profile, Error> {
-        self.update_profile(user, rest::UpdateProfile { display: Some(display.to_owned()), ..Default::default() }).await?;
+        self.change_profile(user, rest::ChangeProfile { display: Some(display.to_owned()), ..Default::default() }).await?;
         self.profile(user).await
     }
 
@@ -141,5 +141,17 @@ fn prefix_end(prefix: &[u8]) -> Vec<u8> {
 
 pub fn profile(user: User) -> rest::Profile {
     let User { id, name, display, admin, created_at: _, last_seen } = user;
-    rest::Profile { id, name, display, admin, status: Status::Offline, last_seen }
+    rest::Profile {
+        id,
+        name,
+        display,
+        admin,
+        status: Status::Offline,
+        last_seen,
+        status_text: String::new(),
+        hide_last_seen: false,
+        status_until: None,
+        disabled: false,
+        bot: false,
+    }
 }

@@ -9,7 +9,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hubbub_auth::{Error, Origin, SignedIn, TICKET_S, is_link_code, refresh_after_s};
-use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
+use schema::rest::{ChangePassword, LogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
 use super::request::{Body, Caller, bearer};
@@ -73,8 +73,8 @@ pub(crate) async fn sign_up(State(http): State<Http>, client: ClientInfo, Body(b
     Ok(tokens(&http, &client, signed_in, !client.is_native))
 }
 
-pub async fn log_in(State(http): State<Http>, client: ClientInfo, Body(body): Body<PasswordLogIn>) -> Result<Response, Problem> {
-    let PasswordLogIn { name, password, device, label, code } = body;
+pub async fn log_in(State(http): State<Http>, client: ClientInfo, Body(body): Body<LogIn>) -> Result<Response, Problem> {
+    let LogIn { name, password, device, label, code } = body;
     let signed_in = http.0.auth.log_in_with_code(&name, &password, code.as_deref(), client.origin(device, label)).await?;
     Ok(tokens(&http, &client, signed_in, !client.is_native))
 }

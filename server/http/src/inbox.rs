@@ -12,7 +12,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::inbox::{HiddenRooms, Selection, Viewer, finish, participants_for, stored_room_data};
 use futures_util::future::try_join_all;
-use schema::rest::{FullInboxPage, FullInboxRoom, InboxRoom, RoomLabels, Transcript, UnreadCount, UnreadCounts};
+use schema::rest::{InboxPage, InboxRoom, RoomLabels, Transcript, UnreadCount, UnreadCounts};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
@@ -45,7 +45,7 @@ pub async fn list(
     Service(api): Api,
     acting: Option<Extension<Acting>>,
     QueryParams(params): QueryParams<InboxParams>,
-) -> Result<Json<FullInboxPage>, Problem> {
+) -> Result<Json<InboxPage>, Problem> {
     let InboxParams { cursor, limit, kind, workspace, archived, unread, labels, hidden } = params;
     if kind == Some(RoomKind::Workspace) {
         return Err(Problem::new(ErrorCode::BadRequest, "`kind` must be `direct`, `group` or `channel`"));
@@ -55,16 +55,10 @@ pub async fn list(
     let selection = Selection::load(&api.host, who.user, &labels, hidden).await?;
     let (entries, next) = http.0.node.selected_inbox(who.user, query, &selection).await?;
     let rooms = describe(&http, &api, entries, who.user, viewer_of(who.user, acting)).await?;
-    Ok(Json(FullInboxPage { rooms, cursor: next.map(format_cursor) }))
+    Ok(Json(InboxPage { rooms, cursor: next.map(format_cursor) }))
 }
 
-async fn describe(
-    http: &Http,
-    api: &ServerApi,
-    entries: Vec<InboxEntry>,
-    user: UserId,
-    viewer: Viewer,
-) -> Result<Vec<FullInboxRoom>, Problem> {
+async fn describe(http: &Http, api: &ServerApi, entries: Vec<InboxEntry>, user: UserId, viewer: Viewer) -> Result<Vec<InboxRoom>, Problem> {
     let mut previews = Vec::new();
     for batch in entries.chunks(CONCURRENT_PREVIEWS) {
         let reads: Vec<_> = batch.iter().map(|entry| http.0.node.inbox_preview(entry)).collect();
@@ -77,14 +71,12 @@ async fn describe(
     let users = participants_for(&api.host, viewer, users, &api.issuer).await?;
     let ids: Vec<RoomId> = entries.iter().map(|entry| entry.state.room).collect();
     let data = stored_room_data(&api.host, &ids).await?;
-    let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| FullInboxRoom {
-        row: InboxRoom {
-            state: entry.state,
-            external_id: data.record.external_id,
-            custom: data.record.custom,
-            last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
-            participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
-        },
+    let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| InboxRoom {
+        state: entry.state,
+        external_id: data.record.external_id,
+        custom: data.record.custom,
+        last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
+        participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
         labels: data.extra.labels,
     });
     Ok(rooms.collect())

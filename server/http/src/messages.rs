@@ -4,7 +4,7 @@ use axum::Extension;
 use axum::extract::State;
 use schema::client::RoomCommand;
 use schema::event::Message;
-use schema::rest::{PostMessage, UpdateMessage};
+use schema::rest::{EditMessage, PostMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 
@@ -29,7 +29,7 @@ pub async fn edit(
     Params((room, target)): Params<(RoomId, u64)>,
     key: Key,
     acting: Option<Extension<Acting>>,
-    Body(body): Body<UpdateMessage>,
+    Body(body): Body<EditMessage>,
 ) -> Result<Ack, Problem> {
     let key = if acting.is_some() { redacting(&http, who.user, room, key, &body).await? } else { key };
     let (first, (last_key, last)) = edit_commands(target, key, body)?;
@@ -41,7 +41,7 @@ pub async fn edit(
 
 /// Marks an API key's edit of text as a redaction. The mark changes the cmid, so it is left out for a request that release 0.3.0 or
 /// earlier has committed without it.
-pub(super) async fn redacting(http: &Http, user: UserId, room: RoomId, key: Key, update: &UpdateMessage) -> Result<Key, Problem> {
+pub(super) async fn redacting(http: &Http, user: UserId, room: RoomId, key: Key, update: &EditMessage) -> Result<Key, Problem> {
     if update.text.is_none() {
         return Ok(key);
     }
@@ -53,7 +53,7 @@ pub(super) async fn redacting(http: &Http, user: UserId, room: RoomId, key: Key,
 type Step = (Key, RoomCommand);
 
 /// The one or two commands of an update, in order. Each has a key of its own, so a retry completes an interrupted request.
-pub(super) fn edit_commands(target: u64, key: Key, update: UpdateMessage) -> Result<(Option<Step>, Step), Problem> {
+pub(super) fn edit_commands(target: u64, key: Key, update: EditMessage) -> Result<(Option<Step>, Step), Problem> {
     let text = update.text.map(|text| RoomCommand::Edit { target, text });
     match (text, update.custom.map(|custom| RoomCommand::EditCustom { target, custom })) {
         (Some(text), Some(custom)) => {

@@ -7,7 +7,7 @@ use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
 use hubbub_auth::{Identity, profile_of};
 use schema::record::Extended;
-use schema::rest::{Affiliations, FullProfile, FullProfiles, Profile, ProfileChanges, UserProfile};
+use schema::rest::{Affiliations, ChangeProfile, Profile, Profiles};
 use schema::{ErrorCode, RoomId, UserId, limits};
 use serde::Deserialize;
 
@@ -18,16 +18,12 @@ use super::{Http, Problem, directory, tenants};
 
 const LIMIT_DEFAULT: usize = 20;
 
-pub async fn me(State(http): State<Http>, Caller(who): Caller) -> Result<Json<FullProfile>, Problem> {
+pub async fn me(State(http): State<Http>, Caller(who): Caller) -> Result<Json<Profile>, Problem> {
     let profile = http.0.auth.profile(who.user).await?;
     Ok(Json(with_presence(&http, who, vec![profile]).await?.remove(0)))
 }
 
-pub async fn change_me(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Body(body): Body<ProfileChanges>,
-) -> Result<Json<FullProfile>, Problem> {
+pub async fn change_me(State(http): State<Http>, Caller(who): Caller, Body(body): Body<ChangeProfile>) -> Result<Json<Profile>, Problem> {
     let texts = http.0.auth.published_by(who.user, &body).await?;
     if !texts.is_empty() {
         profiles::permit(&http, who.user, &texts).await?;
@@ -50,7 +46,7 @@ pub async fn users(
     State(http): State<Http>,
     Caller(who): Caller,
     QueryParams(query): QueryParams<UsersQuery>,
-) -> Result<Json<FullProfiles>, Problem> {
+) -> Result<Json<Profiles>, Problem> {
     let found = match (query.ids, query.q) {
         (Some(ids), None) => http.0.auth.profiles(&visible_ids(&http, who, &ids).await?).await?,
         (None, Some(text)) if text.trim().is_empty() && query.workspace.is_none() => Vec::new(),
@@ -64,7 +60,7 @@ pub async fn users(
         }
         _ => return Err(Problem::new(ErrorCode::BadRequest, "pass exactly one of `ids` and `q`")),
     };
-    Ok(Json(FullProfiles { users: with_presence(&http, who, found).await? }))
+    Ok(Json(Profiles { users: with_presence(&http, who, found).await? }))
 }
 
 #[derive(Deserialize)]
@@ -101,7 +97,7 @@ pub(super) fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
 }
 
 /// Adds the status text, the presence and the account's flags. Users whose presence the caller may not see appear offline.
-async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Result<Vec<FullProfile>, Problem> {
+async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Result<Vec<Profile>, Problem> {
     let ids: Vec<UserId> = profiles.iter().map(|profile| profile.id).collect();
     let presence = http.0.node.presence_of(who.user, &ids).await?;
     let causes = http.0.auth.disabled_causes(&ids).await?;
@@ -110,15 +106,15 @@ async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Re
     let mut complete = Vec::with_capacity(profiles.len());
     for (((profile, seen), Extended { record: settings, extra }), cause) in profiles.into_iter().zip(presence).zip(settings).zip(causes) {
         let is_bot = bots.is_some_and(|bots| bots.contains(profile.id));
-        complete.push(FullProfile {
+        complete.push(Profile {
             status_until: extra.status_until,
             disabled: cause.is_some(),
             bot: is_bot || cause.is_some_and(|cause| cause.deleted_bot),
-            user: UserProfile {
-                hide_last_seen: settings.hide_last_seen && profile.id == who.user,
-                profile: Profile { status: seen.status, last_seen: seen.last_seen.filter(|_| !settings.hide_last_seen), ..profile },
-                status_text: settings.status_text,
-            },
+            status: seen.status,
+            last_seen: seen.last_seen.filter(|_| !settings.hide_last_seen),
+            hide_last_seen: settings.hide_last_seen && profile.id == who.user,
+            status_text: settings.status_text,
+            ..profile
         });
     }
     Ok(complete)

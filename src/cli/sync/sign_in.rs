@@ -4,7 +4,7 @@ use std::io::{IsTerminal, stdin};
 
 use anyhow::{Context, bail};
 use reqwest::Method;
-use schema::rest::{PasswordLogIn, Rooms};
+use schema::rest::{LogIn, Rooms};
 use schema::{DeviceId, ErrorCode};
 use uuid::Uuid;
 
@@ -67,7 +67,7 @@ fn with_token(server: String, text: &str) -> anyhow::Result<Login> {
 
 async fn log_in(api: &mut Api, name: String) -> anyhow::Result<()> {
     let password = prompt::secret("Password")?;
-    let mut body = PasswordLogIn { name, password, device: api.login.device, label: "File sync".to_owned(), code: None };
+    let mut body = LogIn { name, password, device: api.login.device, label: "File sync".to_owned(), code: None };
     loop {
         let request = api.request(Method::POST, "/v1/auth/login").json(&body);
         match api.obtain_tokens(request).await {

@@ -143,7 +143,7 @@ impl Seeder<'_> {
                 &line.by,
                 "PATCH",
                 message.clone(),
-                &rest::EditMessage { text: talk::with_mentions(text, &self.accounts.ids) },
+                &rest::EditMessage { text: Some(talk::with_mentions(text, &self.accounts.ids)), custom: None },
             )?;
         }
         if line.delete {

@@ -69,7 +69,7 @@ impl Api {
         let device = DeviceId(uuid::Uuid::now_v7());
         let label = String::new();
         let request = Request { method: "POST", path: "/v1/auth/login".into(), token: "", key: None };
-        self.call(&request, &LogIn { name: name.into(), password: talk::PASSWORD.into(), device, label })
+        self.call(&request, &LogIn { name: name.into(), password: talk::PASSWORD.into(), device, label, code: None })
     }
 
     fn send_once(&self, request: &Request, content_type: &str, body: &[u8]) -> Result<Response> {

@@ -12,7 +12,7 @@ use store::{Error, RecordsExt};
 use super::{Repair, State};
 use crate::clock::now_ms;
 use crate::history::erased;
-use crate::projector::{author_spans};
+use crate::projector::author_spans;
 
 /// The missing events between two others.
 pub struct Gap {

@@ -8,7 +8,7 @@ use schema::record::{Key, MemberRow, Record, RoomFloor, RoomListEntry, Table};
 use schema::{Event, RoomId, UserId};
 use store::{Row, Write};
 
-use crate::projector::{member};
+use crate::projector::member;
 
 #[derive(Default)]
 pub struct State(BTreeMap<Key, Write>);

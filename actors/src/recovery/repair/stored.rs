@@ -103,4 +103,3 @@ pub async fn read_each(records: &dyn Records, keys: &[Key]) -> Result<Vec<Option
     }
     Ok(rows)
 }
-

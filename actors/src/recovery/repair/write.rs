@@ -8,10 +8,10 @@ use schema::{Event, EventBody};
 use store::{Error, RecordsExt, Write};
 
 use super::{Repair, StoredRoom};
-use crate::projector::{erasure, write_all};
 use crate::clock::now_ms;
 use crate::history::erased;
-use crate::recovery::{message_rows};
+use crate::projector::{erasure, write_all};
+use crate::recovery::message_rows;
 
 /// Returns the seqs of the events that could be stored only without their content.
 pub async fn events(repair: Repair<'_>, events: &[Event], floor: u64) -> Result<Vec<u64>, Error> {

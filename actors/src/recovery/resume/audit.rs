@@ -15,10 +15,10 @@ use store::Write;
 use super::checksum::{Checksum, SummaryContent, key_hash};
 use super::messages::{is_swept, redacted_copy};
 use super::survey::Extent;
-use crate::recovery::repair::State;
-use crate::recovery::{message_rows};
-use crate::projector::{author_spans};
 use crate::history::summary;
+use crate::projector::author_spans;
+use crate::recovery::message_rows;
+use crate::recovery::repair::State;
 
 /// The winning write to a row, without its key and value.
 #[derive(Clone, Copy)]

@@ -10,9 +10,9 @@ use store::{Append, Appended, Error, Fenced};
 use uuid::Uuid;
 
 use super::{Resumption, in_use};
-use crate::recovery::repair::{StoredRoom};
 use crate::projector::{erasure, project, write_all};
-use crate::recovery::{journal_events};
+use crate::recovery::journal_events;
+use crate::recovery::repair::StoredRoom;
 
 /// Returns the watermark to store once the rows are durable. `is_projected` means that an interrupted attempt has stored those rows.
 pub async fn replay(resumption: Resumption<'_>, slot: SlotId, is_projected: bool) -> Result<Watermark, Error> {

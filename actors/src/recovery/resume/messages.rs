@@ -8,9 +8,9 @@ use schema::{Event, EventBody};
 use store::{Error, RecordsExt, Write};
 
 use crate::history::erased;
-use crate::recovery::repair::{StoredRoom};
 use crate::projector::{erasure, write_all};
-use crate::recovery::{message_rows};
+use crate::recovery::message_rows;
+use crate::recovery::repair::StoredRoom;
 
 const PAGE_EVENTS: u64 = 512;
 

@@ -10,9 +10,9 @@ use store::{Error, Range, RecordsExt, Write};
 use super::audit::Audit;
 use super::survey::Extent;
 use crate::history::empty_if_damaged;
-use crate::recovery::{message_rows};
-use crate::recovery::repair::{Repair, StoredRoom};
 use crate::projector::write_all;
+use crate::recovery::message_rows;
+use crate::recovery::repair::{Repair, StoredRoom};
 
 const PAGE_CHUNKS: u64 = 2;
 const PAGE_EVENTS: u64 = PAGE_CHUNKS * DroppedEvents::EVENTS;

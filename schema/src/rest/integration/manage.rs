@@ -4,22 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{ServerRoom, ServerUser};
 use crate::content::{Custom, Thread};
-use crate::event::SettingsUpdate;
-
-/// A change of a message's text, its custom data, or both.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "EditMessage"))]
-#[serde(deny_unknown_fields)]
-pub struct UpdateMessage {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub text: Option<String>,
-    /// Replaces the whole object; `{}` clears it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub custom: Option<Custom>,
-}
 
 request_bodies! {
     /// `PATCH /v1/server/rooms/{room}`: omitted fields keep their values.
+    #[derive(Default)]
     UpdateRoom {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         name: Option<String>,
@@ -30,9 +18,14 @@ request_bodies! {
         public: Option<bool>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         archived: Option<bool>,
+        /// The name of one of the tenant's or the server's room types. An empty string removes the type.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room_type: Option<String>,
     }
     /// `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user.
     SystemMessage {
+        /// It may be empty if the message has `custom`.
+        #[serde(default)]
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         reply: Option<u64>,
@@ -41,6 +34,9 @@ request_bodies! {
         /// The key `call` is reserved.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         custom: Option<Custom>,
+        /// Stores and delivers the message without an unread count, a mention or a notification.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        silent: bool,
     }
     /// A signal from the system user. `kind` and `data` may have 4 KiB together.
     SendSignal {
@@ -66,11 +62,5 @@ response_bodies! {
         /// Absent on the last page.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,
-    }
-}
-
-impl From<UpdateRoom> for SettingsUpdate {
-    fn from(UpdateRoom { name, topic, public, archived }: UpdateRoom) -> Self {
-        Self { name, topic, public, archived }
     }
 }

@@ -1,67 +1,8 @@
-//! The bodies of a backend's posts, with the fields that the released [`MessageBatch`](super::MessageBatch) and its kin lack.
+//! The messages of a backend's batch, which may come from another system's history.
 
 use serde::{Deserialize, Serialize};
 
 use crate::content::{Attachment, Custom, Thread};
-use crate::{RoomId, UserId};
-
-/// A message to post as a user or bot, who must be a member of the room unless its viewers may post.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ServerMessage"))]
-#[serde(deny_unknown_fields)]
-pub struct FullServerMessage {
-    pub room: RoomId,
-    pub user: UserId,
-    /// It may be empty if the message has `custom`.
-    #[serde(default)]
-    pub text: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reply: Option<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub thread: Option<Thread>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub custom: Option<Custom>,
-    /// Stores and delivers the message without an unread count, a mention or a notification.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub silent: bool,
-    /// An idempotency key for this message. It takes precedence over the `Idempotency-Key` header.
-    #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 128)))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<String>,
-}
-
-/// `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "SystemMessage"))]
-#[serde(deny_unknown_fields)]
-pub struct FullSystemMessage {
-    /// It may be empty if the message has `custom`.
-    #[serde(default)]
-    pub text: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reply: Option<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub thread: Option<Thread>,
-    /// The key `call` is reserved.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub custom: Option<Custom>,
-    /// Stores and delivers the message without an unread count, a mention or a notification.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub silent: bool,
-}
-
-/// `POST /v1/server/messages/batch`: at most 4 MiB.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "MessageBatch"))]
-#[serde(deny_unknown_fields)]
-pub struct FullMessageBatch {
-    #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 1000)))]
-    pub messages: Vec<BatchMessage>,
-    /// Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`.
-    /// The default is true if any message has an `origin`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ordered: Option<bool>,
-}
 
 /// A message of a batch: a new one, or with `origin` one from another system's history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,7 +1,10 @@
 //! Bodies for API keys and the server API.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
+use super::BatchMessage;
 use crate::content::{Custom, Thread};
 use crate::event::RequestedSettings;
 use crate::{DeviceId, ErrorCode, IntegrationId, Role, RoomId, RoomKind, RoomSettings, UserId};
@@ -46,6 +49,9 @@ request_bodies! {
         name: String,
         #[cfg_attr(feature = "generate", schemars(length(min = 1)))]
         scopes: Vec<ApiScope>,
+        /// Limits the key to one workspace, given by its id or external id. Such a key cannot have the scopes `webhooks` and `bots`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        workspace: Option<String>,
     }
     /// `POST /v1/server/users`: omitted fields keep their values.
     UpsertUser {
@@ -68,6 +74,9 @@ request_bodies! {
         /// A bcrypt hash to import. It needs the `tokens` scope too, and never replaces a password that was set on this server.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         password_hash: Option<String>,
+        /// For a tenant's user. `false` keeps them out of its workspace, or removes them from it and its channels. A new user joins by default.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        workspace_member: Option<bool>,
     }
     /// A request for a user's or bot's tokens.
     IssueToken {
@@ -76,13 +85,18 @@ request_bodies! {
         /// Also return a refresh token. Each such call adds a signed-in device.
         #[serde(default)]
         refresh: bool,
+        /// Keep the device's pushes on for this many days without a new token, if that is longer than `auth.refresh_days`. Not with `refresh`.
+        #[cfg_attr(feature = "generate", schemars(range(min = 1, max = 730)))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        push_days: Option<u16>,
     }
     /// `POST /v1/server/rooms`: all fields except `external_id` apply only when the room is created.
     EnsureRoom {
-        /// The room's id in your system, such as `ticket-42`.
+        /// The room's id in your system, such as `ticket-42`. Required, except for a direct room, which has none.
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 512)))]
-        external_id: String,
-        /// `group` (the default), `channel` or `workspace`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        external_id: Option<String>,
+        /// Defaults to `group`. A `direct` room is identified by its two `members`, and has no `owner` or `settings`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         kind: Option<RoomKind>,
         #[serde(default, deserialize_with = "RequestedSettings::deserialize")]
@@ -95,6 +109,11 @@ request_bodies! {
         members: Vec<UserId>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         custom: Option<Custom>,
+        /// The name of one of the tenant's or the server's room types.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room_type: Option<String>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        labels: Vec<String>,
     }
     AddMember {
         user: UserId,
@@ -113,6 +132,8 @@ request_bodies! {
     ServerMessage {
         room: RoomId,
         user: UserId,
+        /// It may be empty if the message has `custom`.
+        #[serde(default)]
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         reply: Option<u64>,
@@ -120,6 +141,9 @@ request_bodies! {
         thread: Option<Thread>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         custom: Option<Custom>,
+        /// Stores and delivers the message without an unread count, a mention or a notification.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        silent: bool,
         /// An idempotency key for this message. It takes precedence over the `Idempotency-Key` header.
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 128)))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -128,7 +152,11 @@ request_bodies! {
     /// `POST /v1/server/messages/batch`: at most 4 MiB.
     MessageBatch {
         #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 1000)))]
-        messages: Vec<ServerMessage>,
+        messages: Vec<BatchMessage>,
+        /// Stops each room at its first refused message, so that a corrected repeat keeps the order. Later messages get `out_of_order`.
+        /// The default is true if any message has an `origin`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        ordered: Option<bool>,
     }
     /// The application data of a user or room.
     CustomData { custom: Custom }
@@ -147,7 +175,13 @@ response_bodies! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         workspace: Option<RoomId>,
     }
-    ApiKeys { keys: Vec<ApiKey> }
+    /// `GET /v1/admin/api-keys`
+    ApiKeys {
+        keys: Vec<ApiKey>,
+        /// The creator of each active key, by its id. Absent for a key from the command line or from release 0.3.0 or earlier.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        creators: BTreeMap<String, UserId>,
+    }
     /// `secret` cannot be retrieved later.
     CreatedApiKey { key: ApiKey, secret: String }
     ServerUser {
@@ -173,6 +207,10 @@ response_bodies! {
         custom: Custom,
         /// Whether this request created the room.
         created: bool,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room_type: Option<String>,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        labels: Vec<String>,
     }
     BatchError {
         code: ErrorCode,

@@ -87,8 +87,12 @@ request_bodies! {
         #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
         #[serde(default)]
         rooms: Vec<RoomId>,
+        /// Sends room events in requests of the type `batch`, each with up to 100 events of one room.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        batch: bool,
     }
     /// `PATCH /v1/webhooks/{webhook}`: omitted fields keep their values.
+    #[derive(Default)]
     UpdateWebhook {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -102,6 +106,9 @@ request_bodies! {
         /// A paused webhook catches up when it is resumed.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         paused: Option<bool>,
+        /// Sends room events in requests of the type `batch`, each with up to 100 events of one room.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        batch: Option<bool>,
     }
     /// `POST /v1/webhooks/{webhook}/replay`
     ReplayWebhook {
@@ -133,87 +140,28 @@ request_bodies! {
     }
 }
 
-/// `POST /v1/webhooks`
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "CreateWebhook"))]
-#[serde(deny_unknown_fields)]
-pub struct FullCreateWebhook {
-    #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
-    pub url: String,
-    /// Empty for all room events. `button.clicked` and the `user` types are sent only if they are named.
-    #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 32)))]
-    #[serde(default)]
-    pub events: Vec<WebhookEventType>,
-    /// Empty for all rooms.
-    #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
-    #[serde(default)]
-    pub rooms: Vec<RoomId>,
-    /// Sends room events in requests of the type `batch`, each with up to 100 events of one room.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub batch: bool,
-}
-
-/// `PATCH /v1/webhooks/{webhook}`: omitted fields keep their values.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "UpdateWebhook"))]
-#[serde(deny_unknown_fields)]
-pub struct FullUpdateWebhook {
-    #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub url: Option<String>,
-    #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 32)))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub events: Option<Vec<WebhookEventType>>,
-    #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rooms: Option<Vec<RoomId>>,
-    /// A paused webhook catches up when it is resumed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub paused: Option<bool>,
-    /// Sends room events in requests of the type `batch`, each with up to 100 events of one room.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub batch: Option<bool>,
-}
-
 response_bodies! {
     /// An endpoint that receives room events.
-    Webhook { id: IntegrationId, url: String, events: Vec<WebhookEventType>, rooms: Vec<RoomId>, paused: bool, created_at: u64 }
+    Webhook {
+        id: IntegrationId,
+        url: String,
+        events: Vec<WebhookEventType>,
+        rooms: Vec<RoomId>,
+        paused: bool,
+        created_at: u64,
+        /// Whether room events are sent in batches.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        batch: bool,
+    }
     BeforeSendHook { url: String, timeout_ms: u32, on_failure: HookFailurePolicy }
     Webhooks {
         webhooks: Vec<Webhook>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         before_send: Option<BeforeSendHook>,
-    }
-    #[cfg_attr(feature = "generate", schemars(rename = "Webhooks"))]
-    WebhooksWithStatus {
-        webhooks: Vec<Webhook>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        before_send: Option<BeforeSendHook>,
         /// One entry for each webhook.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         status: Vec<WebhookStatus>,
     }
-    /// An endpoint that receives room events.
-    #[cfg_attr(feature = "generate", schemars(rename = "Webhook"))]
-    FullWebhook {
-        #[serde(flatten)]
-        webhook: Webhook,
-        /// Whether room events are sent in batches.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        batch: bool,
-    }
-    #[cfg_attr(feature = "generate", schemars(rename = "Webhooks"))]
-    FullWebhooks {
-        webhooks: Vec<FullWebhook>,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        before_send: Option<BeforeSendHook>,
-        /// One entry for each webhook.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        status: Vec<WebhookStatus>,
-    }
-    /// `secret` cannot be retrieved later.
-    #[cfg_attr(feature = "generate", schemars(rename = "CreatedWebhook"))]
-    FullCreatedWebhook { webhook: FullWebhook, secret: String }
     /// How a webhook's deliveries of room events are going, across all nodes.
     WebhookStatus {
         webhook: IntegrationId,
@@ -240,7 +188,10 @@ response_bodies! {
     /// Oldest first, and at most 1,000.
     DeadLetters { dead_letters: Vec<DeadLetter> }
     /// `secret` cannot be retrieved later.
-    CreatedWebhook { webhook: Webhook, secret: String }
+    CreatedWebhook {
+        webhook: Webhook,
+        secret: String,
+    }
     /// The secret that signs requests to an endpoint, as Standard Webhooks defines it.
     SigningSecret { secret: String }
     /// One delivery attempt. An account event has the nil `room` and the `seq` 0. A batch has the `seq` and `event` of its first event.

@@ -15,7 +15,7 @@ pub fn records() {
     let scopes = rest::ApiScope::ALL.to_vec();
     check("api_key", &ApiKeyRecord { id, hash, name: "backend".into(), scopes, created_at: AT, revoked_at: Some(AT + 1) });
 
-    let webhook = rest::Webhook { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
+    let webhook = schema::record::WebhookTarget { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
     let record = WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) };
     check("webhook", &record);
     let extra = WebhookCoverage { dead_letter_after: Some(5), ..WebhookCoverage::default() };

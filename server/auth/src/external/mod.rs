@@ -149,7 +149,7 @@ impl Auth {
             return Ok(user);
         }
         let name = Some(names::unique(user.id));
-        self.update_profile(user.id, schema::rest::UpdateProfile { name, ..Default::default() }).await?;
+        self.change_profile(user.id, schema::rest::ChangeProfile { name, ..Default::default() }).await?;
         self.user(user.id).await?.ok_or(Error::Retry)
     }
 

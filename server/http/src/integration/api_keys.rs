@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use schema::IntegrationId;
-use schema::rest::{ApiKeys, AttributedApiKeys, CreatedApiKey, CredentialChangeKind, NewApiKey};
+use schema::rest::{ApiKeys, CreateApiKey, CreatedApiKey, CredentialChangeKind};
 
 use super::Api;
 use crate::moderation::audit;
@@ -12,21 +12,21 @@ use crate::request::{Body, Caller, Params};
 use crate::service::Service;
 use crate::{Http, Problem};
 
-pub async fn list(State(http): State<Http>, Service(api): Api) -> Result<Json<AttributedApiKeys>, Problem> {
-    let list = ApiKeys { keys: api.keys.list().await? };
-    Ok(Json(AttributedApiKeys { list, creators: http.0.auth.api_key_creators().await? }))
+pub async fn list(State(http): State<Http>, Service(api): Api) -> Result<Json<ApiKeys>, Problem> {
+    let keys = api.keys.list().await?;
+    Ok(Json(ApiKeys { keys, creators: http.0.auth.api_key_creators().await? }))
 }
 
 pub async fn create(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(api): Api,
-    Body(body): Body<NewApiKey>,
+    Body(body): Body<CreateApiKey>,
 ) -> Result<Json<CreatedApiKey>, Problem> {
     let auth = &http.0.auth;
     auth.close_setup().await?;
     let grant = auth.item_grant(who).await?;
-    let created = api.keys.issue(body).await?;
+    let created = api.keys.create(body).await?;
     auth.grant_api_key(created.key.id, grant).await?;
     auth.notify_change(who.user, CredentialChangeKind::ApiKeyCreated, None).await;
     audit::target("key", created.key.id);

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use features::bots::Bots;
 use schema::UserId;
-use schema::rest::{self, ApiScope, Bot, CreateBot, TokenOptions, Tokens};
+use schema::rest::{self, ApiScope, Bot, CreateBot, IssueToken, Tokens};
 
 use super::access::api_key;
 use super::{Operator, ServerKey, users};
@@ -49,7 +49,7 @@ pub async fn issue_token(
     operator: Operator,
     Service(bots): Service<Bots>,
     Params(bot): Params<UserId>,
-    Body(body): Body<TokenOptions>,
+    Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
     bots.require(bot).await?;
     users::tokens(&http, operator.delegation(), bot, body).await.map(Json)

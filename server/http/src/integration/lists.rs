@@ -7,7 +7,7 @@ use features::tenants::Tenants;
 use futures_util::future::try_join_all;
 use hubbub_auth::{UserOrder, UserQuery};
 use schema::record::User;
-use schema::rest::{FullServerRoomList, ServerUsers};
+use schema::rest::{ServerRoomList, ServerUsers};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
@@ -81,7 +81,7 @@ pub async fn rooms(
     key: ServerKey,
     Service(api): Api,
     QueryParams(params): QueryParams<RoomParams>,
-) -> Result<Json<FullServerRoomList>, Problem> {
+) -> Result<Json<ServerRoomList>, Problem> {
     let RoomParams { q, kind, archived, workspace, member, cursor, limit } = params;
     let resolver = Resolver::new(&http, &key)?;
     let limit = page_limit(limit)?;
@@ -92,5 +92,5 @@ pub async fn rooms(
         None => None,
     };
     let filter = RoomFilter { name: q.to_lowercase(), kind, archived, workspace, member, tenant: key.workspace() };
-    Ok(Json(api.rooms.list_full(&http.service::<Tenants>()?, &filter, (!cursor.is_empty()).then_some(cursor.as_str()), limit).await?))
+    Ok(Json(api.rooms.list(&http.service::<Tenants>()?, &filter, (!cursor.is_empty()).then_some(cursor.as_str()), limit).await?))
 }

@@ -12,7 +12,7 @@ use features::{Error, now_ms};
 use futures_util::future::{join_all, try_join_all};
 use schema::client::RoomCommand;
 use schema::event::{Message, Origin};
-use schema::rest::{AuditActor, BatchError, BatchMessage, BatchOrigin, BatchResult, BatchResults, FullMessageBatch};
+use schema::rest::{AuditActor, BatchError, BatchMessage, BatchOrigin, BatchResult, BatchResults, MessageBatch};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
 use super::external::{Resolver, in_field};
@@ -56,7 +56,7 @@ pub async fn post(
     key: ServerKey,
     Service(api): Api,
     header: Key,
-    Batch(FullMessageBatch { messages, ordered }): Batch<FullMessageBatch>,
+    Batch(MessageBatch { messages, ordered }): Batch<MessageBatch>,
 ) -> Result<Json<BatchResults>, Problem> {
     // History that is stored after a gap cannot be put in order later.
     let ordered = ordered.unwrap_or_else(|| messages.iter().any(|message| message.origin.is_some()));

@@ -7,7 +7,7 @@ use features::Error;
 use schema::client::RoomCommand;
 use schema::content::Custom;
 use schema::event::Message;
-use schema::rest::{Committed, FullServerMessage, FullSystemMessage, Page, UpdateMessage};
+use schema::rest::{Committed, EditMessage, Page, ServerMessage, SystemMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 
@@ -18,7 +18,7 @@ use crate::{Ack, Http, Problem};
 
 pub(super) const AUTHOR_DISABLED: &str = "field `user`: cannot post as a disabled account";
 
-pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<FullServerMessage>) -> Result<Json<Committed>, Problem> {
+pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<ServerMessage>) -> Result<Json<Committed>, Problem> {
     let user = body.user;
     let room = body.room;
     let key = own_key(body.key.as_deref())?.unwrap_or(header);
@@ -29,7 +29,7 @@ pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Bod
     if http.0.auth.is_disabled(user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_DISABLED));
     }
-    submit(&http, user, room, &key, act(body)).await
+    submit(&http, user, room, &key, post_command(body)).await
 }
 
 pub async fn post_system(
@@ -37,9 +37,9 @@ pub async fn post_system(
     _: Api,
     Params(room): Params<RoomId>,
     header: Key,
-    Body(body): Body<FullSystemMessage>,
+    Body(body): Body<SystemMessage>,
 ) -> Result<Json<Committed>, Problem> {
-    let FullSystemMessage { text, reply, thread, custom, silent } = body;
+    let SystemMessage { text, reply, thread, custom, silent } = body;
     refuse_call_record(custom.as_ref())?;
     let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() }.with_silent(silent));
     submit(&http, UserId::SYSTEM, room, &header, act).await
@@ -50,7 +50,7 @@ pub async fn edit(
     _: Api,
     Params((room, target)): Params<(RoomId, u64)>,
     header: Key,
-    Body(body): Body<UpdateMessage>,
+    Body(body): Body<EditMessage>,
 ) -> Result<Json<Committed>, Problem> {
     let header = redacting(&http, UserId::SYSTEM, room, header, &body).await?;
     let (first, (last_key, last)) = edit_commands(target, header, body)?;
@@ -106,6 +106,6 @@ pub(super) fn own_key(key: Option<&str>) -> Result<Option<Key>, Error> {
     }
 }
 
-fn act(FullServerMessage { text, reply, thread, custom, silent, .. }: FullServerMessage) -> RoomCommand {
+fn post_command(ServerMessage { text, reply, thread, custom, silent, .. }: ServerMessage) -> RoomCommand {
     RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() }.with_silent(silent))
 }

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::Moderation;
 use schema::client::RoomCommand;
-use schema::rest::{BatchResults, ChangeMembers, ChangeServerRoom, CustomData, FullServerRoom, MemberEntry, Members, NewServerRoom};
+use schema::rest::{BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Api, ServerKey, users};
@@ -21,24 +21,24 @@ pub async fn ensure(
     State(http): State<Http>,
     key: ServerKey,
     Service(api): Api,
-    Body(body): Body<NewServerRoom>,
-) -> Result<Json<FullServerRoom>, Problem> {
+    Body(body): Body<EnsureRoom>,
+) -> Result<Json<ServerRoom>, Problem> {
     if let Some(owner) = body.owner {
         users::find(&http, owner).await?;
     }
-    Ok(Json(api.rooms.ensure_full(key.workspace(), body).await?))
+    Ok(Json(api.rooms.ensure(key.workspace(), body).await?))
 }
 
-pub async fn show(Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<FullServerRoom>, Problem> {
-    Ok(Json(api.rooms.describe(room).await?))
+pub async fn show(Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<ServerRoom>, Problem> {
+    Ok(Json(api.rooms.get(room).await?))
 }
 
 pub async fn update(
     Service(api): Api,
     Service(moderation): Service<Moderation>,
     Params(room): Params<RoomId>,
-    Body(body): Body<ChangeServerRoom>,
-) -> Result<Json<FullServerRoom>, Problem> {
+    Body(body): Body<UpdateRoom>,
+) -> Result<Json<ServerRoom>, Problem> {
     if let Some(name) = &body.room_type {
         audit::target("room_type", name);
     }

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use features::tenants::{issuer_in, split_issuer};
 use hubbub_auth::{Delegation, ExternalUser, Origin, PushDays, SERVER_API_LABEL, check_password_hash, refresh_after_s};
 use schema::record::User;
-use schema::rest::{ApiScope, CustomData, ServerUser, TokenOptions, Tokens, UserUpsert};
+use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UpsertUser};
 use schema::{DeviceId, ErrorCode, UserId};
 use uuid::Uuid;
 
@@ -21,9 +21,9 @@ pub async fn upsert(
     State(http): State<Http>,
     key: ServerKey,
     Service(api): Api,
-    Body(body): Body<UserUpsert>,
+    Body(body): Body<UpsertUser>,
 ) -> Result<Json<ServerUser>, Problem> {
-    let UserUpsert { external_id, issuer, name, display, custom, disabled, password_hash, workspace_member } = body;
+    let UpsertUser { external_id, issuer, name, display, custom, disabled, password_hash, workspace_member } = body;
     if workspace_member.is_some() && key.workspace().is_none() {
         let detail = "field `workspace_member`: needs a key that is limited to a workspace, or the header `Hubbub-Workspace`";
         return Err(Problem::new(ErrorCode::BadRequest, detail));
@@ -90,7 +90,7 @@ pub async fn issue_token(
     State(http): State<Http>,
     key: ServerKey,
     Params(user): Params<UserId>,
-    Body(body): Body<TokenOptions>,
+    Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
     tokens(&http, key.delegation(), user, body).await.map(Json)
 }
@@ -101,7 +101,7 @@ pub async fn disconnect(State(http): State<Http>, Params(user): Params<UserId>) 
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, request: TokenOptions) -> Result<Tokens, Problem> {
+pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, request: IssueToken) -> Result<Tokens, Problem> {
     let invalid = |rule: &str| Problem::new(ErrorCode::BadRequest, format!("field `push_days`: {rule}"));
     let push_days = request.push_days.map(|days| PushDays::new(days.into()).ok_or_else(|| invalid(PushDays::RULE))).transpose()?;
     if push_days.is_some() && request.refresh {

@@ -7,8 +7,8 @@ use features::webhooks::{BeforeSend, Webhooks};
 use hubbub_admin::observe::ClusterView;
 use schema::IntegrationId;
 use schema::rest::{
-    DeadLetterPolicy, DeadLetters, FullCreateWebhook, FullCreatedWebhook, FullUpdateWebhook, FullWebhook, FullWebhooks, ReplayWebhook,
-    SetBeforeSendHook, SigningSecret, WebhookDeliveries,
+    self, CreateWebhook, CreatedWebhook, DeadLetterPolicy, DeadLetters, ReplayWebhook, SetBeforeSendHook, SigningSecret, UpdateWebhook,
+    Webhook, WebhookDeliveries,
 };
 
 use crate::moderation::audit;
@@ -16,21 +16,18 @@ use crate::request::{Body, Params};
 use crate::service::Service;
 use crate::{Http, Problem};
 
-pub async fn list(State(http): State<Http>, Service(webhooks): Service<Webhooks>) -> Result<Json<FullWebhooks>, Problem> {
+pub async fn list(State(http): State<Http>, Service(webhooks): Service<Webhooks>) -> Result<Json<rest::Webhooks>, Problem> {
     let backlogs = match http.service::<ClusterView>() {
         Ok(cluster) => cluster.backlogs().await,
         Err(_) => Vec::new(),
     };
     let backlog =
         |consumer: &str| backlogs.iter().find(|found| found.name == consumer).map_or((0, 0), |found| (found.failing, found.lag_ms));
-    Ok(Json(webhooks.list_full(backlog).await?))
+    Ok(Json(webhooks.list(backlog).await?))
 }
 
-pub async fn create(
-    Service(webhooks): Service<Webhooks>,
-    Body(body): Body<FullCreateWebhook>,
-) -> Result<Json<FullCreatedWebhook>, Problem> {
-    let created = webhooks.create_full(body).await?;
+pub async fn create(Service(webhooks): Service<Webhooks>, Body(body): Body<CreateWebhook>) -> Result<Json<CreatedWebhook>, Problem> {
+    let created = webhooks.create(body).await?;
     audit::target("webhook", created.webhook.webhook.id);
     Ok(Json(created))
 }
@@ -38,9 +35,9 @@ pub async fn create(
 pub async fn update(
     Service(webhooks): Service<Webhooks>,
     Params(id): Params<IntegrationId>,
-    Body(body): Body<FullUpdateWebhook>,
-) -> Result<Json<FullWebhook>, Problem> {
-    Ok(Json(webhooks.update_full(id, body).await?))
+    Body(body): Body<UpdateWebhook>,
+) -> Result<Json<Webhook>, Problem> {
+    Ok(Json(webhooks.update(id, body).await?))
 }
 
 pub async fn delete(Service(webhooks): Service<Webhooks>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {

@@ -11,7 +11,7 @@ use features::moderation::AuditNames;
 use hubbub_auth::Identity;
 use parking_lot::Mutex;
 use schema::authz::Action;
-use schema::rest::{AuditActor, NamedAuditEntries};
+use schema::rest::{AuditActor, AuditEntries};
 use schema::routes::Route;
 use serde::Deserialize;
 
@@ -112,9 +112,9 @@ pub async fn list(
     Service(names): Service<AuditNames>,
     Params(scope): Params<String>,
     QueryParams(filter): QueryParams<Filter>,
-) -> Result<Json<NamedAuditEntries>, Problem> {
+) -> Result<Json<AuditEntries>, Problem> {
     let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;
     let Filter { action, involving, cursor, limit } = filter;
     let page = audit.list(scope, Query { action, involving, cursor, limit: page_limit(limit)? }).await?;
-    Ok(Json(NamedAuditEntries { names: names.of(who.user, scope, &page.entries).await?, page }))
+    Ok(Json(AuditEntries { names: names.of(who.user, scope, &page.entries).await?, ..page }))
 }

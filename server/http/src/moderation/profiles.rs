@@ -8,7 +8,7 @@ use features::files::Files;
 use features::moderation::{Moderation, Reported, SERVER};
 use schema::authz::Action;
 use schema::record::AssetScope;
-use schema::rest::{ClearProfile, CreatedReport, FullProfile, ReportUser, Reporter, UserProfile};
+use schema::rest::{ClearProfile, CreatedReport, Profile, ReportUser, Reporter};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::access::Moderator;
@@ -79,7 +79,7 @@ pub async fn clear(
     Service(moderation): Service<Moderation>,
     Params((scope, user)): Params<(String, UserId)>,
     Body(body): Body<ClearProfile>,
-) -> Result<Json<FullProfile>, Problem> {
+) -> Result<Json<Profile>, Problem> {
     let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;
     if body.username {
         audit::target("username", "replaced");
@@ -88,8 +88,7 @@ pub async fn clear(
     let profile = http.0.auth.profile(user).await?;
     let disabled = http.0.auth.is_disabled(user).await?;
     let bot = http.enabled::<Bots>().is_some_and(|bots| bots.contains(user));
-    let user = UserProfile { profile, status_text: String::new(), hide_last_seen: false };
-    Ok(Json(FullProfile { user, status_until: None, disabled, bot }))
+    Ok(Json(Profile { disabled, bot, ..profile }))
 }
 
 /// `who` must moderate the scope, and be able to sanction the user in it.

@@ -5,9 +5,7 @@ use axum::extract::State;
 use features::moderation::{Moderation, Reports, SERVER};
 use schema::authz::Action;
 use schema::id::ReportId;
-use schema::rest::{
-    CreateReport, CreatedReport, MessageReport, MessageReports, ReportContext, ReportDetails, ReportOutcome, ResolveReport,
-};
+use schema::rest::{CreateReport, CreatedReport, MessageReport, MessageReports, ReportContext, ReportOutcome, ResolveReport};
 use schema::{ErrorCode, UserId};
 use serde::Deserialize;
 
@@ -62,16 +60,16 @@ pub async fn context(
     who: Moderator,
     Service(moderation): Service<Moderation>,
     Params(id): Params<ReportId>,
-) -> Result<Json<ReportDetails>, Problem> {
+) -> Result<Json<ReportContext>, Problem> {
     let report = authorized(&http, who, &moderation, id).await?;
     let reported = moderation.reports.evidence(&report).await?;
     let report = Reports::seen_by(who.user, report);
     let context = if report.room == SERVER {
-        ReportContext { report, room_name: String::new(), messages: Vec::new(), revealed: false }
+        ReportContext { report, room_name: String::new(), messages: Vec::new(), revealed: false, reported: Vec::new() }
     } else {
         moderation.reports.context(report).await?
     };
-    Ok(Json(ReportDetails { context, reported }))
+    Ok(Json(ReportContext { reported, ..context }))
 }
 
 pub async fn resolve(

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use features::moderation::Moderation;
 use features::tenants::Tenants;
 use schema::authz::Action;
-use schema::rest::{BulkDelete, BulkDeleted, FullPostingStatus, PostingLimits, Sanction, SanctionKind};
+use schema::rest::{BulkDelete, BulkDeleted, PostingLimits, PostingStatus, Sanction, SanctionKind};
 use schema::{ErrorCode, RoomId};
 
 use super::access::Moderator;
@@ -21,7 +21,7 @@ pub async fn posting(
     who: Moderator,
     Service(moderation): Service<Moderation>,
     Params(room): Params<RoomId>,
-) -> Result<Json<FullPostingStatus>, Problem> {
+) -> Result<Json<PostingStatus>, Problem> {
     let node = &http.0.node;
     if http.service::<Tenants>()?.hides(who.user, room).await? {
         return Err(ErrorCode::NotFound.into());
@@ -40,8 +40,7 @@ pub async fn posting(
         node.authorize(who.user, room, Action::ReviewModeration).await?;
     }
     let denied = crate::rights::denied(&http, &moderation, who.user, room).await?;
-    let scope = moderation.tenants.of_room(room).await?;
-    Ok(Json(FullPostingStatus { status, denied, scope }))
+    Ok(Json(PostingStatus { denied, ..status }))
 }
 
 pub async fn set_posting(

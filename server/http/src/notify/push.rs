@@ -5,8 +5,8 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use schema::authz::Action;
 use schema::rest::{
-    Alert, FullCreatePushSubscription, FullPushSubscriptionInfo, FullPushSubscriptions, NotifyCapabilities, NotifyExplanation,
-    PushTestResult, ReportAttention, RequestAlert,
+    Alert, CreatePushSubscription, NotifyCapabilities, NotifyExplanation, PushSubscriptionInfo, PushSubscriptions, PushTestResult,
+    ReportAttention, RequestAlert,
 };
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
@@ -23,8 +23,8 @@ pub async fn capabilities(Service(notifier): Notifications) -> Result<Json<Notif
     Ok(Json(notifier.capabilities().await?))
 }
 
-pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Result<Json<FullPushSubscriptions>, Problem> {
-    Ok(Json(FullPushSubscriptions { subscriptions: notifier.list_subscriptions(who.user).await? }))
+pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Result<Json<PushSubscriptions>, Problem> {
+    Ok(Json(PushSubscriptions { subscriptions: notifier.list_subscriptions(who.user).await? }))
 }
 
 pub async fn subscribe(
@@ -32,8 +32,8 @@ pub async fn subscribe(
     Caller(who): Caller,
     Service(notifier): Notifications,
     headers: HeaderMap,
-    Body(request): Body<FullCreatePushSubscription>,
-) -> Result<Json<FullPushSubscriptionInfo>, Problem> {
+    Body(request): Body<CreatePushSubscription>,
+) -> Result<Json<PushSubscriptionInfo>, Problem> {
     let token = bearer(&headers).ok_or(ErrorCode::Unauthenticated)?;
     let key = http.0.auth.check_access(token).await?.lease.key;
     Ok(Json(notifier.add_subscription(who.user, who.login, key, request).await?))
