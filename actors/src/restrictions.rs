@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::future::BoxFuture;
 use schema::authz::{Action, Denial, Denials, Impact, Restrictions};
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
 /// Brings data into memory. The caller asks again when it completes.

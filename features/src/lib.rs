@@ -38,8 +38,7 @@ pub mod workspaces;
 
 use futures_util::FutureExt;
 pub use platform::cmid::derive_cmid;
-pub use platform::error::Error;
-pub use platform::host::{Caller, Host, Listing, Rejected, RoomService, now_ms};
+pub use platform::host::{Caller, Host, Listing, RoomService, now_ms};
 pub use platform::lifecycle as personal;
 pub use platform::{feed, jobs, outbound, task};
 

@@ -1,11 +1,12 @@
 //! Lists all rooms in pages, by slot and then by ID. It reads the projections, which lag behind the latest events.
 
+use schema::error::RequestError;
 use schema::record::{RoomHead, RoomRow, RoomSize, SettingsRow};
 use schema::{ErrorCode, RoomId, RoomSettings, SlotId};
 use store::Range;
 
+use crate::Host;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 /// The most rooms on a page.
 pub const PAGE_MAX: usize = 1_000;
@@ -30,11 +31,11 @@ pub struct RoomPage {
 }
 
 /// Includes archived and deleted rooms. Errors: `bad_request` for an invalid cursor.
-pub async fn page(host: &Host, cursor: Option<&str>, limit: usize) -> Result<RoomPage, Error> {
+pub async fn page(host: &Host, cursor: Option<&str>, limit: usize) -> Result<RoomPage, RequestError> {
     let (first, mut from) = match cursor {
         Some(cursor) => parse(cursor)
             .filter(|(slot, _)| *slot < host.slots())
-            .ok_or_else(|| Error::new(ErrorCode::BadRequest, "`cursor` must be the value that the previous page returned"))?,
+            .ok_or_else(|| RequestError::new(ErrorCode::BadRequest, "`cursor` must be the value that the previous page returned"))?,
         None => (0, Vec::new()),
     };
     let limit = limit.clamp(1, PAGE_MAX);
@@ -58,7 +59,7 @@ fn parse(cursor: &str) -> Option<(u16, Vec<u8>)> {
     Some((u16::from_str_radix(slot, 16).ok()?, room.parse::<RoomId>().ok()?.as_bytes().to_vec()))
 }
 
-async fn describe(host: &Host, heads: Vec<RoomHead>) -> Result<Vec<ListedRoom>, Error> {
+async fn describe(host: &Host, heads: Vec<RoomHead>) -> Result<Vec<ListedRoom>, RequestError> {
     let found = rows::get_all::<RoomRow>(host, heads.iter().map(|head| RoomRow::key_of(head.room)).collect()).await?;
     let sizes = rows::get_all::<RoomSize>(host, heads.iter().map(|head| RoomSize::key_of(head.room)).collect()).await?;
     let settings = rows::get_all::<SettingsRow>(host, heads.iter().map(|head| SettingsRow::key_of(head.room)).collect()).await?;

@@ -2,16 +2,17 @@
 
 use std::collections::HashSet;
 
+use schema::error::RequestError;
 use schema::limits::NAME_CHARS_MAX;
 use schema::record::{Record, SectionsRow, StoredSections};
 use schema::rest::{SetSidebarSections, SidebarSection, SidebarSections};
 use schema::{ErrorCode, UserId};
 use serde_json::{Value, json};
 
+use crate::Host;
 use crate::integrations::validate::require;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::rows;
-use crate::{Error, Host};
 
 const SECTIONS_MAX: usize = 100;
 const ROOMS_MAX: usize = 1_000;
@@ -31,19 +32,19 @@ impl Sections {
         Self { host }
     }
 
-    pub async fn get(&self, user: UserId) -> Result<SidebarSections, Error> {
+    pub async fn get(&self, user: UserId) -> Result<SidebarSections, RequestError> {
         let row = rows::load(&self.host, empty(user)).await?.record;
         Ok(SidebarSections { version: row.version, sections: row.sections })
     }
 
     /// A request that changes nothing succeeds with any version, so it can be retried.
-    pub async fn set(&self, user: UserId, request: SetSidebarSections) -> Result<SidebarSections, Error> {
+    pub async fn set(&self, user: UserId, request: SetSidebarSections) -> Result<SidebarSections, RequestError> {
         validate(&request.sections)?;
         let replace = |stored: &mut StoredSections| {
             let row = &mut stored.record;
             if row.sections != request.sections {
                 if row.version != request.version {
-                    return Err(Error::new(ErrorCode::IdConflict, "field `version`: the sections have changed; read them again"));
+                    return Err(RequestError::new(ErrorCode::IdConflict, "field `version`: the sections have changed; read them again"));
                 }
                 row.version += 1;
                 row.sections.clone_from(&request.sections);
@@ -56,7 +57,7 @@ impl Sections {
     }
 }
 
-fn validate(sections: &[SidebarSection]) -> Result<(), Error> {
+fn validate(sections: &[SidebarSection]) -> Result<(), RequestError> {
     require(sections.len() <= SECTIONS_MAX, "field `sections`: at most 100 sections")?;
     let mut ids = HashSet::new();
     let mut rooms = HashSet::new();

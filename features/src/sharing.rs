@@ -4,16 +4,16 @@
 //! A client can build the same message itself, so every read must repeat the checks of [`Sharing::prepare`].
 
 use schema::authz::Action;
+use schema::error::{Reason, RequestError};
 use schema::event::Message;
 use schema::level::Capability;
-use schema::refusal::Reason;
 use schema::rest::{CurrentMessage, ForwardMessage, ForwardedMessage};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
+use crate::Host;
 use crate::files::Files;
 use crate::moderation::Moderation;
 use crate::platform::forward::{self, Reference};
-use crate::{Error, Host};
 
 /// Public methods check the user's permissions.
 #[derive(Clone)]
@@ -29,7 +29,13 @@ impl Sharing {
     }
 
     /// The message to post to `target`, and the cmid that it must have. A retry must repeat `nonce`.
-    pub async fn prepare(&self, user: UserId, target: RoomId, nonce: Cmid, request: ForwardMessage) -> Result<(Cmid, Message), Error> {
+    pub async fn prepare(
+        &self,
+        user: UserId,
+        target: RoomId,
+        nonce: Cmid,
+        request: ForwardMessage,
+    ) -> Result<(Cmid, Message), RequestError> {
         if request.original && !self.host.supports(Capability::SafeDefaults) {
             return Err(Reason::UpgradePending.into());
         }
@@ -44,33 +50,34 @@ impl Sharing {
         Ok((cmid, reference.message(request.text)?))
     }
 
-    async fn check(&self, user: UserId, target: RoomId, reference: Reference) -> Result<(), Error> {
+    async fn check(&self, user: UserId, target: RoomId, reference: Reference) -> Result<(), RequestError> {
         self.host.permit(user, target, Action::Read).await?;
         let original = forward::require(&self.host, user, reference).await?;
-        self.refusal(user, target, &original).await?.map_or(Ok(()), |detail| Err(Error::new(ErrorCode::Forbidden, detail)))
+        self.refusal(user, target, &original).await?.map_or(Ok(()), Err)
     }
 
     /// Why the original must not appear in `target`.
-    async fn refusal(&self, forwarder: UserId, target: RoomId, original: &CurrentMessage) -> Result<Option<String>, Error> {
+    async fn refusal(&self, forwarder: UserId, target: RoomId, original: &CurrentMessage) -> Result<Option<RequestError>, RequestError> {
         if self.moderation.tenants.separates(original.room, target).await? {
-            return Ok(Some("a message cannot be forwarded to another workspace".to_owned()));
+            return Ok(Some(RequestError::new(ErrorCode::Forbidden, "a message cannot be forwarded to another workspace")));
         }
         // Only the room's type counts here, so that a forward outlasts a timeout or its sender's membership.
         if !original.attachments.is_empty()
-            && let Err(error) = self.host.decide(forwarder, target, Action::Upload).await
+            && let Err(error) = self.host.permit(forwarder, target, Action::Upload).await
         {
             if error.code.is_temporary() {
-                return Err(error.into());
+                return Err(error);
             }
             if error.reason == Some(Reason::NotPermitted) {
-                return Ok(Some(error.message));
+                return Ok(Some(error));
             }
         }
         let is_allowed = self.moderation.allows_text(forwarder, target, &original.text).await?;
-        Ok((!is_allowed).then(|| format!("{}: the forwarded text is not allowed here", Reason::RULE_MESSAGE)))
+        let reason = Reason::ModerationRule;
+        Ok((!is_allowed).then(|| RequestError::forbidden(reason, reason.message_with("the forwarded text is not allowed here"))))
     }
 
-    pub async fn original(&self, user: UserId, room: RoomId, seq: u64) -> Result<ForwardedMessage, Error> {
+    pub async fn original(&self, user: UserId, room: RoomId, seq: u64) -> Result<ForwardedMessage, RequestError> {
         self.host.authorize(user, room, Action::Read).await?;
         if let Some((forwarder, original)) = forward::original_of(&self.host, room, seq).await?
             && self.refusal(forwarder, room, &original).await?.is_none()
@@ -82,7 +89,7 @@ impl Sharing {
     }
 
     /// Whether the original changed after the forward at `seq`, and its author may not edit messages in the forward's room.
-    async fn has_forbidden_edit(&self, room: RoomId, seq: u64, original: &CurrentMessage) -> Result<bool, Error> {
+    async fn has_forbidden_edit(&self, room: RoomId, seq: u64, original: &CurrentMessage) -> Result<bool, RequestError> {
         match self.host.authorize(original.user, room, Action::EditMessage { own: true }).await {
             Ok(()) | Err(ErrorCode::Archived) => return Ok(false),
             Err(code) if code.is_temporary() => return Err(code.into()),
@@ -93,7 +100,7 @@ impl Sharing {
     }
 
     /// Errors: `NotFound`, whether the message is missing or hidden from the user.
-    pub async fn preview(&self, user: UserId, room: RoomId, seq: u64) -> Result<CurrentMessage, Error> {
+    pub async fn preview(&self, user: UserId, room: RoomId, seq: u64) -> Result<CurrentMessage, RequestError> {
         Ok(forward::read(&self.host, user, room, seq).await?.ok_or(ErrorCode::NotFound)?.0)
     }
 }

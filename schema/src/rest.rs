@@ -54,6 +54,7 @@ mod profile_reports;
 mod recovery;
 mod room_types;
 mod rules;
+mod scheduled_failure;
 mod search;
 mod sections;
 mod sharing;
@@ -83,6 +84,7 @@ pub use profile_reports::*;
 pub use recovery::*;
 pub use room_types::*;
 pub use rules::*;
+pub use scheduled_failure::ScheduledFailure;
 pub use search::*;
 pub use sections::*;
 pub use sharing::*;
@@ -334,8 +336,8 @@ response_bodies! {
         number: u16,
         detail: String,
         temporary: bool,
-        #[serde(default, deserialize_with = "crate::refusal::known_reason", skip_serializing_if = "Option::is_none")]
-        reason: Option<crate::refusal::Reason>,
+        #[serde(default, deserialize_with = "crate::error::known_reason", skip_serializing_if = "Option::is_none")]
+        reason: Option<crate::error::Reason>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         request: Option<String>,
     }

@@ -3,10 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use crate::client::Status;
-use crate::code::ErrorCode;
+use crate::error::ErrorEvent;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{DeviceId, InstallationId, LoginId, RoomId, UserId};
-pub use crate::refusal::Refusal;
 use crate::viewer::{Authors, MessagePage, ReadCounts, Subscribed, Unsubscribed, Viewers};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,7 +14,7 @@ use crate::viewer::{Authors, MessagePage, ReadCounts, Subscribed, Unsubscribed, 
 pub enum ServerEvent {
     Ready(Ready),
     Ok(Done),
-    Error(Refusal),
+    Error(ErrorEvent),
     /// An event in one of your rooms.
     Event(Event),
     Events(Events),
@@ -200,10 +199,4 @@ server_events! {
 
 pub(crate) fn is_zero(count: &u32) -> bool {
     *count == 0
-}
-
-impl Refusal {
-    pub fn new(id: u32, code: ErrorCode) -> Self {
-        Self { id, code, message: code.sentence().to_owned(), retry_after_ms: None }
-    }
 }

@@ -15,25 +15,25 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::error::Refused;
 use actors::worker_queue::{EncodedEvent, Lease, WorkerCommand, WorkerQueue};
 use actors::{ConnectRequest, Destination, Node, PageQuery, Submission};
-use features::webhooks::Gate;
-use hubbub_http::{Demand, Services, WorkLimits};
-use parking_lot::Mutex;
-use schema::client::{Hello, History, Rpc, StateHash};
-use schema::peer::RoomRpc;
-use schema::server::{self, Refusal};
-use schema::wire::Format;
-use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
-use tokio::runtime::Handle;
-use tokio::sync::Semaphore;
 use features::engagement::ActiveUserTracker;
+use features::webhooks::Gate;
 use hubbub_auth::issuer::JwtIssuers;
 use hubbub_auth::{Access, Auth, Identity};
 use hubbub_config::limits::Limits;
 use hubbub_edge::{Users, WorkerEvent, WorkerEventSink};
+use hubbub_http::{Demand, Services, WorkLimits};
 use hubbub_telemetry::logs::LogContext;
+use parking_lot::Mutex;
+use schema::client::{Hello, History, Rpc, StateHash};
+use schema::error::{ErrorEvent, RequestError};
+use schema::peer::RoomRpc;
+use schema::server::{self};
+use schema::wire::Format;
+use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 
 use self::hellos::{HelloQueue, Missed, Place};
 
@@ -198,9 +198,9 @@ impl Dispatcher {
         self.spawn_for(connection, async move {
             match this.hellos.wait(&mut place, hello.resume.len()).await {
                 // Boxed, so that the task of a waiting hello is small.
-                Ok(_permit) => {
-                    Box::pin(this.sync(connection, hello, place)).await.unwrap_or_else(|refusal| this.reject_hello(connection, refusal))
-                }
+                Ok(_permit) => Box::pin(this.sync(connection, hello, place))
+                    .await
+                    .unwrap_or_else(|error| this.reject_hello(connection, error.into_event(0))),
                 Err(missed) => this.handle_missed_turn(connection, missed),
             }
             this.hellos.remove(connection);
@@ -211,17 +211,17 @@ impl Dispatcher {
         let Missed::Refused { retry_after_ms } = missed else { return };
         metrics::counter!("hubbub_edge_refused_total", "why" => "hellos").increment(1);
         let message = "too many clients are connecting; reconnect after the delay".to_owned();
-        self.reject_hello(connection, Refusal { message, retry_after_ms: Some(retry_after_ms), ..Refusal::new(0, ErrorCode::Busy) });
+        self.reject_hello(connection, ErrorEvent { message, retry_after_ms: Some(retry_after_ms), ..ErrorEvent::new(0, ErrorCode::Busy) });
     }
 
-    async fn sync(&self, connection: ConnectionId, hello: Hello, mut place: Place) -> Result<(), Refusal> {
+    async fn sync(&self, connection: ConnectionId, hello: Hello, mut place: Place) -> Result<(), RequestError> {
         let Hello { token, ticket, device: _, resume } = hello;
         let access = match (token, ticket) {
             (Some(token), None) => self.auth.check_hello_token(&token).await,
             (None, Some(ticket)) => self.auth.check_ticket(&ticket).await,
             _ => Err(ErrorCode::BadRequest),
         };
-        let Access { identity: Identity { user, login, device }, lease } = access.map_err(|code| Refusal::new(0, code))?;
+        let Access { identity: Identity { user, login, device }, lease } = access?;
         if lease != Lease::default() {
             self.queue_for(connection).push(WorkerCommand::Lease { connection, room: None, lease });
         }
@@ -245,7 +245,7 @@ impl Dispatcher {
         self.runtime.spawn(LogContext::Connection(connection).scope(work));
     }
 
-    fn reject_hello(&self, connection: ConnectionId, refusal: Refusal) {
+    fn reject_hello(&self, connection: ConnectionId, refusal: ErrorEvent) {
         tracing::debug!(code = refusal.code.text(), "hello rejected");
         let code = match refusal.code {
             ErrorCode::BadRequest | ErrorCode::TooLong => CloseCode::BadHello,
@@ -288,7 +288,7 @@ impl Dispatcher {
         if !self.streams.limits(user, &service)
             && let Err(delay_ms) = self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64)
         {
-            let refusal = Refusal { retry_after_ms: Some(delay_ms), ..Refusal::new(id, ErrorCode::RateLimited) };
+            let refusal = ErrorEvent { retry_after_ms: Some(delay_ms), ..ErrorEvent::new(id, ErrorCode::RateLimited) };
             return self.send(connection, ServerEvent::Error(refusal));
         }
         let this = self.clone();
@@ -301,14 +301,19 @@ impl Dispatcher {
             };
             let response = match result {
                 Ok(data) => ServerEvent::Rpc(server::RpcResponse { id, data }),
-                Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
+                Err(error) => ServerEvent::Error(error.into_event(id)),
             };
             this.send(connection, response);
         });
     }
 
     /// Runs a read in the user's turn and under a permit. The timeout includes the wait for both, because the client gives up by then.
-    async fn limited_read<T>(&self, user: UserId, room: RoomId, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
+    async fn limited_read<T>(
+        &self,
+        user: UserId,
+        room: RoomId,
+        read: impl Future<Output = Result<T, RequestError>>,
+    ) -> Result<T, RequestError> {
         let limited = async {
             // Reads of unavailable rooms must not take the permits of the others.
             self.node.wait_for_owner(room).await?;
@@ -326,9 +331,10 @@ impl Dispatcher {
         tokio::time::timeout(READ_TIMEOUT, limited).await.unwrap_or(Err(ErrorCode::Unavailable.into()))
     }
 
-    fn respond(&self, connection: ConnectionId, id: u32, response: Result<ServerEvent, Refused>) {
+    fn respond(&self, connection: ConnectionId, id: u32, response: Result<ServerEvent, RequestError>) {
         let retry_after_ms = |code: ErrorCode| code.is_temporary().then_some(READ_RETRY_MS);
-        let refuse = |error: Refused| ServerEvent::Error(Refusal { retry_after_ms: retry_after_ms(error.code), ..error.refusal(id) });
+        let refuse =
+            |error: RequestError| ServerEvent::Error(ErrorEvent { retry_after_ms: retry_after_ms(error.code), ..error.refusal(id) });
         self.send(connection, response.unwrap_or_else(refuse));
     }
 

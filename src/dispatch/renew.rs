@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use actors::worker_queue::{Lease, WorkerCommand};
 use features::tenants::issuer_in;
-use schema::client::Renew;
-use schema::rest::LinkedIdentity;
-use schema::server::{Done, Refusal};
-use schema::{ConnectionId, ErrorCode, LoginId, ServerEvent, UserId};
 use hubbub_auth::Error;
+use schema::client::Renew;
+use schema::error::RequestError;
+use schema::rest::LinkedIdentity;
+use schema::server::Done;
+use schema::{ConnectionId, ErrorCode, LoginId, ServerEvent, UserId};
 
 use super::Dispatcher;
 
@@ -19,15 +20,15 @@ impl Dispatcher {
             let Renew { id, token, room } = request;
             let renewed = match (room, user) {
                 (Some(room), _) => this.viewer_lease(room, this.auth.read_viewer_token(&token)).await,
-                (None, Some(user)) => Box::pin(this.login_lease(connection, user, &token)).await.map_err(refusal_of),
-                (None, None) => Err(Refusal::new(id, ErrorCode::Unauthenticated)),
+                (None, Some(user)) => Box::pin(this.login_lease(connection, user, &token)).await.map_err(client_error),
+                (None, None) => Err(ErrorCode::Unauthenticated.into()),
             };
             match renewed {
                 Ok(lease) => {
                     this.queue_for(connection).push(WorkerCommand::Lease { connection, room, lease });
                     this.send(connection, ServerEvent::Ok(Done { id, room, seq: None, ordinal: None, at: None }));
                 }
-                Err(refusal) => this.send(connection, ServerEvent::Error(Refusal { id, ..refusal })),
+                Err(error) => this.send(connection, ServerEvent::Error(error.into_event(id))),
             }
         });
     }
@@ -39,14 +40,14 @@ impl Dispatcher {
             // Signing that login out would not close this connection.
             Ok(_) => Err(Error::Forbidden("field `token`: it belongs to another login than the connection")),
             Err(ErrorCode::Unauthenticated) => self.jwt_lease(user, login, token).await,
-            Err(code) => Err(Error::Refused(code, code.sentence().to_owned())),
+            Err(code) => Err(Error::Refused(code.into())),
         }
     }
 
     async fn jwt_lease(&self, user: UserId, login: LoginId, token: &str) -> Result<Lease, Error> {
         let (authenticated, tenant) = self.jwt_issuers.identify(token).await?;
         let workspace = match tenant {
-            Some(name) => Some(self.tenants.find(&name).await.map_err(|error| Error::Refused(error.code, error.detail))?),
+            Some(name) => Some(self.tenants.find(&name).await.map_err(|error| Error::Refused(error.code, error.message))?),
             None => None,
         };
         let linked =
@@ -61,11 +62,11 @@ impl Dispatcher {
 }
 
 /// Other errors may describe the store, which is not for clients.
-fn refusal_of(error: Error) -> Refusal {
-    let refusal = Refusal::new(0, error.code());
+fn client_error(error: Error) -> RequestError {
     match error {
-        Error::Forbidden(message) => Refusal { message: message.to_owned(), ..refusal },
-        Error::Refused(_, message) => Refusal { message, ..refusal },
-        _ => refusal,
+        Error::Forbidden(message) => RequestError::new(ErrorCode::Forbidden, message),
+        Error::Denied(reason) => reason.into(),
+        Error::Refused(error) => error,
+        other => other.code().into(),
     }
 }

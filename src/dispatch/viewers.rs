@@ -5,11 +5,11 @@ use std::sync::Arc;
 use actors::ViewerRequest;
 use actors::worker_queue::{Lease, WorkerCommand};
 use features::viewers::Viewer;
-use schema::client::{Messages, Subscribe};
-use schema::frames::SNAPSHOT_LEVEL;
-use schema::server::Refusal;
-use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 use hubbub_edge::ViewerEvent;
+use schema::client::{Messages, Subscribe};
+use schema::error::RequestError;
+use schema::frames::SNAPSHOT_LEVEL;
+use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
 use super::Dispatcher;
 
@@ -19,10 +19,11 @@ impl Dispatcher {
             ViewerEvent::Subscribe { connection, user, level, is_first, request } => {
                 let this = self.clone();
                 self.spawn_for(connection, async move {
+                    let id = request.id;
                     match this.subscribe(connection, user, level, request).await {
                         Ok(()) => {}
-                        Err(refusal) if is_first => this.reject_hello(connection, refusal),
-                        Err(refusal) => this.send(connection, ServerEvent::Error(refusal)),
+                        Err(error) if is_first => this.reject_hello(connection, error.into_event(id)),
+                        Err(error) => this.send(connection, ServerEvent::Error(error.into_event(id))),
                     }
                 });
             }
@@ -37,53 +38,51 @@ impl Dispatcher {
         }
     }
 
-    async fn subscribe(&self, connection: ConnectionId, user: Option<UserId>, level: u16, request: Subscribe) -> Result<(), Refusal> {
+    async fn subscribe(&self, connection: ConnectionId, user: Option<UserId>, level: u16, request: Subscribe) -> Result<(), RequestError> {
         let (room, lease) = self.requested_room(user, &request).await?;
         let viewer = Viewer { user, has_token: lease.is_some() };
         self.viewers.refusals.wait(viewer, room).await;
         let Subscribe { id, after, .. } = request;
         let wants_snapshot = level >= SNAPSHOT_LEVEL;
         let started = self.start_viewing(ViewerRequest { connection, id, room, user, lease, after, wants_snapshot }).await;
-        if started.as_ref().is_err_and(|refusal| refusal.code == ErrorCode::NotFound) {
+        if started.as_ref().is_err_and(|error| error.code == ErrorCode::NotFound) {
             self.viewers.refusals.record(viewer, room);
         }
         started
     }
 
     /// Also returns the lease of the request's viewer token, if it has one.
-    async fn requested_room(&self, user: Option<UserId>, request: &Subscribe) -> Result<(RoomId, Option<Lease>), Refusal> {
-        let refusal = |code, message: &str| Refusal { message: message.to_owned(), ..Refusal::new(request.id, code) };
-        let failed = |error: features::Error| Refusal::new(request.id, error.code);
+    async fn requested_room(&self, user: Option<UserId>, request: &Subscribe) -> Result<(RoomId, Option<Lease>), RequestError> {
+        let failed = |error: RequestError| error.code;
         let token = request.token.as_deref().map(|token| self.auth.read_viewer_token(token));
         let room = match (request.room, &request.name, token) {
             (Some(room), None, _) => room,
             (None, Some(name), Some(Ok((granted, _)))) if self.tenants.is_named(granted, name).await.map_err(failed)? => granted,
             (None, Some(name), _) => self.tenants.room_named(user, name).await.map_err(failed)?,
-            _ => return Err(refusal(ErrorCode::BadRequest, "fields `room`, `name`: specify exactly one")),
+            _ => return Err(RequestError::new(ErrorCode::BadRequest, "fields `room`, `name`: specify exactly one")),
         };
         let Some(token) = token else { return Ok((room, None)) };
-        let lease = self.viewer_lease(room, token).await.map_err(|refusal| Refusal { id: request.id, ..refusal })?;
+        let lease = self.viewer_lease(room, token).await?;
         Ok((room, Some(lease)))
     }
 
-    /// Checks that a viewer token, as `Auth` has read it, is valid for the room. The caller sets the refusal's request ID.
-    pub(super) async fn viewer_lease(&self, room: RoomId, token: Result<(RoomId, Lease), ErrorCode>) -> Result<Lease, Refusal> {
-        let refusal = |code, message: &str| Refusal { message: message.to_owned(), ..Refusal::new(0, code) };
+    /// Checks that a viewer token, as `Auth` has read it, is valid for the room.
+    pub(super) async fn viewer_lease(&self, room: RoomId, token: Result<(RoomId, Lease), ErrorCode>) -> Result<Lease, RequestError> {
         match token {
             Ok((granted, lease)) if granted == room => {
-                self.viewers.check_issuer(lease.key).await.map_err(|error| refusal(error.code, &error.detail))?;
+                self.viewers.check_issuer(lease.key).await?;
                 Ok(lease)
             }
-            Ok(_) => Err(refusal(ErrorCode::Unauthenticated, "field `token`: it is for another room")),
-            Err(code) => Err(refusal(code, "field `token`: the viewer token is invalid or has expired; request a new one")),
+            Ok(_) => Err(RequestError::new(ErrorCode::Unauthenticated, "field `token`: it is for another room")),
+            Err(code) => Err(RequestError::new(code, "field `token`: the viewer token is invalid or has expired; request a new one")),
         }
     }
 
-    async fn start_viewing(&self, request: ViewerRequest) -> Result<(), Refusal> {
-        let ViewerRequest { id, room, user, lease, .. } = request;
+    async fn start_viewing(&self, request: ViewerRequest) -> Result<(), RequestError> {
+        let ViewerRequest { room, user, lease, .. } = request;
         if let Some(user) = user {
-            if lease.is_none() && self.tenants.hides(user, room).await.map_err(|error| Refusal::new(id, error.code))? {
-                return Err(Refusal::new(id, ErrorCode::NotFound));
+            if lease.is_none() && self.tenants.hides(user, room).await.map_err(|error| error.code)? {
+                return Err(ErrorCode::NotFound.into());
             }
             // Loads the room's tenant, so that a ban in that tenant finds this subscription.
             self.tenants.peek_room(room);

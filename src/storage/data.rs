@@ -1,11 +1,16 @@
 //! Opens a node's store, embedded or shared, and the ephemeral store through which nodes share disposable state.
 
-use std::path::{Path};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures_util::future::try_join_all;
+use hubbub_admin::AdminHandler;
+use hubbub_admin::maintenance::{FileCheck, Maintenance};
+use hubbub_backup::{Backup, Backups};
+use hubbub_config::{Backend, Config};
+use hubbub_telemetry::health::{Check, Health};
 use schema::future::boxed;
 use schema::record::{Installation, SLOTS};
 use schema::{InstallationId, SlotId};
@@ -16,11 +21,6 @@ use store::identity::StoreIdentity;
 use store::remote::Secret;
 use store::{Cql, Embedded, Expect, Fenced, Journal, Records, RecordsExt, Remote, retry_unknown};
 use uuid::Uuid;
-use hubbub_admin::AdminHandler;
-use hubbub_admin::maintenance::{FileCheck, Maintenance};
-use hubbub_backup::{Backup, Backups};
-use hubbub_config::{Backend, Config};
-use hubbub_telemetry::health::{Check, Health};
 
 use super::backend::{open_embedded, open_remote, unlock};
 use super::binding;

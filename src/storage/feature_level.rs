@@ -6,12 +6,12 @@ use std::time::Duration;
 use anyhow::ensure;
 use cluster::Member;
 use cluster::member::is_issuer_running;
+use hubbub_config::Config;
 use metrics::gauge;
 use schema::level::{Capability, FeatureLevel, OUTDATED_NODE};
 use schema::record::{ClusterInvite, Installation};
 use store::encryption::Encrypted;
 use store::{Cql, Records, RecordsExt};
-use hubbub_config::Config;
 
 use crate::storage::{backend, data};
 

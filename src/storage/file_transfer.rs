@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use features::files::{Storage, absent_files, encrypt_files, is_archive, require_own_plaintext, require_unshared};
+use hubbub_backup::Progress;
+use hubbub_backup::storage::{DIRECTORY, bulk_storage, existing_storage, open_directory, used_storage};
+use hubbub_config::Config;
 use schema::InstallationId;
 use schema::record::Table;
 use store::Records;
 use uuid::Uuid;
-use hubbub_backup::Progress;
-use hubbub_backup::storage::{DIRECTORY, bulk_storage, existing_storage, open_directory, used_storage};
-use hubbub_config::Config;
 
 const INCOMPLETE: &str = "the copy is incomplete; run the same command again to resume";
 

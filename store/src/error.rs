@@ -1,5 +1,8 @@
 //! Store errors, as variants that a caller can act on.
 
+use schema::ErrorCode;
+use schema::error::RequestError;
+
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The call may or may not have taken effect. The caller must assume neither, and should retry the identical call.
@@ -17,4 +20,22 @@ pub enum Error {
     /// An untrimmed part of the journal is missing.
     #[error("slot {slot}: block {block} is neither in the journal nor trimmed")]
     MissingBlock { slot: u16, block: u64 },
+}
+
+/// What a client is told about a store error. An unexpected error is logged here, because the client does not get its details.
+pub fn code_of(error: Error) -> ErrorCode {
+    match error {
+        Error::ReadOnly(_) => ErrorCode::ReadOnly,
+        Error::Unknown(_) => ErrorCode::Unavailable,
+        other => {
+            tracing::error!(error = %other, "store operation failed");
+            ErrorCode::Internal
+        }
+    }
+}
+
+impl From<Error> for RequestError {
+    fn from(error: Error) -> Self {
+        code_of(error).into()
+    }
 }

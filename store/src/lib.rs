@@ -38,7 +38,7 @@ use std::pin::Pin;
 pub use cql::{Cql, CqlConfig};
 pub use embedded::{BackupSummary, Embedded, EmbeddedConfig, restore};
 pub use ephemeral::Ephemeral;
-pub use error::Error;
+pub use error::{Error, code_of};
 pub use journal::{Append, AppendCallback, Appended, Fenced, Journal, StoredBlock};
 pub use limited::LimitedRecords;
 pub use records::{Barrier, Expect, Put, Range, Records, RecordsExt, Row, Write};

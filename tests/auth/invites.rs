@@ -46,7 +46,7 @@ async fn all_invalid_codes_get_the_same_error_before_the_name_is_checked() {
     for invite in [None, Some(""), Some("hi_"), Some(truncated), Some(&used.code), Some(&revoked.code), Some(&expired.code)] {
         for name in ["ann", "zoe"] {
             let refused = sign_up(&node, name, invite).await.err().unwrap();
-            assert_eq!(refused, Error::Forbidden("sign-up requires a valid invitation; ask for a new one"));
+            assert_eq!(refused, Error::Denied(schema::error::Reason::InvitationRequired));
         }
     }
     assert_eq!(code(sign_up(&node, "ann", Some(&good.code)).await), Some(ErrorCode::NameTaken));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hubbub_auth::Config;
 use parking_lot::Mutex;
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::{DeviceId, ErrorCode, LoginId};
 use store::sim::Fault;
 
@@ -227,7 +227,7 @@ async fn only_a_removed_device_is_told_to_delete_its_keys() {
     let (laptop, phone) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
     let is_removed = async |token: &str| {
         let error = node.auth.refresh(token, std::net::Ipv4Addr::LOCALHOST.into(), None).await.err().unwrap();
-        Reason::of(error.code(), &error.to_string()) == Some(Reason::DeviceRemoved)
+        error.reason() == Some(Reason::DeviceRemoved)
     };
     node.auth.revoke_others(laptop.identity).await.unwrap();
     let tablet = node.log_in("ada", PASSWORD).await.unwrap();

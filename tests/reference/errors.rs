@@ -1,6 +1,6 @@
 //! The reference of error codes and WebSocket close codes, from the tables in `schema`.
 
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::{CloseCode, ErrorCode};
 
 use super::{check, table};

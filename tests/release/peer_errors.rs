@@ -1,7 +1,7 @@
 //! Nodes of 0.6.0 derive the reason of a peer's error from its text, so these texts must not change while they are supported.
 
 use schema::authz::{Block, Denial};
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::rest::SanctionKind;
 
 #[test]

@@ -15,10 +15,12 @@ use std::time::Duration;
 use futures_util::future::{poll_immediate, try_join, try_join_all};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::client::Resume;
+use schema::error::RequestError;
 use schema::peer::{PeerMessage, PeerRequest};
-use schema::server::{Behind, ClientLimits, Gap, Ready, Refusal, RoomState};
+use schema::server::{Behind, ClientLimits, Gap, Ready, RoomState};
 use schema::timing::Backoff;
 use schema::{ConnectionId, ErrorCode, Event, RoomId, ServerEvent, UserId, limits};
+use store::code_of;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -29,7 +31,6 @@ use crate::connect::{ConnectRequest, Connector, deferred, disconnect};
 use crate::delivery::room_state;
 use crate::delivery::subscribers::{DeferredRoom, Fetch, PreparedJoins, Scope, WaitingConnection};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
-use crate::error::code_of;
 use crate::history::{Confirmation, Reader, View, empty_if_damaged};
 use crate::limits::RETRY_NODE_MS;
 use crate::session::core::{Core, Loaded, SessionRoom};
@@ -55,16 +56,16 @@ struct InitialSync {
 }
 
 /// Attaches the connection and queues its initial sync. On failure, detaches it and returns the refusal to send to the client.
-pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), Refusal> {
+pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), RequestError> {
     let started = Instant::now();
     let ConnectRequest { user, login, connection, .. } = request;
     ctx.subscribers.track_connection(connection, ctx.env.router.session_slot(user));
     let fetch = ctx.delivery.start_fetch(user, connection, Scope::RoomList);
     ctx.presence.attach(user, Attachment { connection, login });
-    let sync = build_initial_sync(ctx, request, &fetch).await.map_err(|refusal| {
+    let sync = build_initial_sync(ctx, request, &fetch).await.map_err(|error| {
         disconnect::detach(ctx, user, connection);
         ctx.subscribers.deferred.lock().cancel(connection);
-        Refusal { retry_after_ms: refusal.code.is_temporary().then_some(RETRY_NODE_MS), ..refusal }
+        RequestError { retry_after_ms: error.code.is_temporary().then_some(RETRY_NODE_MS), ..error }
     })?;
     ctx.subscribers.worker_queue(connection).push(WorkerCommand::InitialSync { connection, user, events: sync.events });
     if !sync.deferred.is_empty() {
@@ -89,19 +90,18 @@ pub async fn attach_at_session_owner(
     user_rooms(ctx, user, attachment, again).await
 }
 
-async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch: &Fetch) -> Result<InitialSync, Refusal> {
+async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch: &Fetch) -> Result<InitialSync, RequestError> {
     let ConnectRequest { user, device, login, connection, mut resume } = request;
-    let refusal = |error: store::Error| Refusal::new(0, code_of(error));
     if ctx.env.router.session_owner(user).is_some_and(|owner| ctx.env.peers.unreachable_seconds(owner) >= OWNER_LOST_SECONDS) {
-        return Err(Refusal::new(0, ErrorCode::Unavailable));
+        return Err(ErrorCode::Unavailable.into());
     }
-    let mut session_rooms = attach(ctx, user, Attachment { connection, login }).await.map_err(|code| Refusal::new(0, code))?;
+    let mut session_rooms = attach(ctx, user, Attachment { connection, login }).await?;
     let excess = excess_rooms(ctx, user, &session_rooms).await?;
     let slots = UnavailableSlots::default();
-    let (verified, unverified) = unlisted(ctx, &slots, user, &session_rooms, &resume).await.map_err(refusal)?;
+    let (verified, unverified) = unlisted(ctx, &slots, user, &session_rooms, &resume).await?;
     unverified.iter().for_each(|room| ctx.subscribers.deferred.lock().reserve(connection, *room));
     session_rooms.extend(verified);
-    let check_open = || ctx.presence.has(user, connection).then_some(()).ok_or_else(|| Refusal::new(0, ErrorCode::Unavailable));
+    let check_open = || ctx.presence.has(user, connection).then_some(()).ok_or_else(|| RequestError::from(ErrorCode::Unavailable));
     check_open()?;
     if ctx.env.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
@@ -111,7 +111,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
     let prepared =
         ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.env.peers.jobs.lock().is_unserved(slot)).await;
     check_open()?;
-    let outcomes = join_rooms(ctx, &prepared, &slots, user, session_rooms, connection).await.map_err(refusal)?;
+    let outcomes = join_rooms(ctx, &prepared, &slots, user, session_rooms, connection).await?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));
     let mut rooms = Vec::with_capacity(outcomes.len());
     let mut notices = Vec::new();
@@ -127,7 +127,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
         deferred.entry(position.room).and_modify(|room: &mut DeferredRoom| room.after = position.seq);
     }
     resume.retain(|position| !deferred.contains_key(&position.room));
-    let missed = missed_events(&prepared.reader, &rooms, resume).await.map_err(refusal)?;
+    let missed = missed_events(&prepared.reader, &rooms, resume).await?;
     let ready = Ready {
         level: limits::LEVEL,
         user,

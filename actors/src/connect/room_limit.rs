@@ -4,30 +4,28 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
+use schema::error::RequestError;
 use schema::limits::CONNECTED_ROOMS_MAX;
 use schema::peer::SessionRoom;
 use schema::record::BotRecord;
-use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, UserId};
 
 use crate::connect::Connector;
-use crate::error::code_of;
 
 /// Returns the rooms to which the connection is not subscribed. A bot is refused instead, because it must miss no event.
-pub(crate) async fn excess_rooms(ctx: &Connector, user: UserId, rooms: &[SessionRoom]) -> Result<HashSet<RoomId>, Refusal> {
+pub(crate) async fn excess_rooms(ctx: &Connector, user: UserId, rooms: &[SessionRoom]) -> Result<HashSet<RoomId>, RequestError> {
     if rooms.len() <= CONNECTED_ROOMS_MAX {
         return Ok(HashSet::new());
     }
-    let refusal = |error: store::Error| Refusal::new(0, code_of(error));
     let direct: Vec<RoomId> = rooms.iter().map(|entry| entry.room).filter(|room| room.is_direct()).collect();
     let others = rooms.len() - direct.len();
-    if others > CONNECTED_ROOMS_MAX || ctx.env.records.get(BotRecord::key_of(&user)).await.map_err(refusal)?.is_some() {
+    if others > CONNECTED_ROOMS_MAX || ctx.env.records.get(BotRecord::key_of(&user)).await?.is_some() {
         let count = rooms.len();
         let message =
             format!("this user is in {count} rooms, but a connection supports at most {CONNECTED_ROOMS_MAX}; leave some, or use webhooks");
-        return Err(Refusal { message, ..Refusal::new(0, ErrorCode::TooLong) });
+        return Err(RequestError::new(ErrorCode::TooLong, message));
     }
-    let times = ctx.reader.last_active(&direct).await.map_err(refusal)?;
+    let times = ctx.reader.last_active(&direct).await?;
     let mut by_activity: Vec<(u64, RoomId)> = times.into_iter().zip(direct).collect();
     by_activity.sort_unstable_by_key(|position| Reverse(*position));
     Ok(by_activity.into_iter().skip(CONNECTED_ROOMS_MAX - others).map(|(_, room)| room).collect())

@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
 use schema::ErrorCode;
+use schema::error::{ErrorEvent, RequestError};
 use schema::peer::{PeerRequest, PeerResponse, RoomRpc};
-use schema::server::Refusal;
 
 use super::Delivery;
 use crate::routing::FRAME_BYTES;
@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const TAKEOVER_WAIT: Duration = Duration::from_millis(1_500);
 const REROUTE_DELAY: Duration = Duration::from_millis(50);
 
-pub type RpcHandler = Box<dyn Fn(RoomRpc) -> BoxFuture<'static, Result<String, Refusal>> + Send + Sync>;
+pub type RpcHandler = Box<dyn Fn(RoomRpc) -> BoxFuture<'static, Result<String, RequestError>> + Send + Sync>;
 
 #[derive(Default)]
 pub struct RpcHandlers {
@@ -28,14 +28,14 @@ pub struct RpcHandlers {
 }
 
 impl Delivery {
-    pub async fn rpc(&self, request: RoomRpc) -> Result<String, Refusal> {
+    pub async fn rpc(&self, request: RoomRpc) -> Result<String, RequestError> {
         if request.data.len() > FRAME_BYTES {
-            return Err(Refusal::new(0, ErrorCode::TooLong));
+            return Err(ErrorCode::TooLong.into());
         }
         match tokio::time::timeout(TIMEOUT, self.route_rpc(request)).await {
             Ok(Some(PeerResponse::Rpc { data })) => Ok(data),
-            Ok(Some(PeerResponse::RpcFailed { refusal })) => Err(refusal),
-            _ => Err(Refusal::new(0, ErrorCode::Unavailable)),
+            Ok(Some(PeerResponse::RpcFailed { refusal })) => Err(refusal.into()),
+            _ => Err(ErrorCode::Unavailable.into()),
         }
     }
 
@@ -59,7 +59,7 @@ impl Delivery {
         if !self.reader.wait_until_served(self.reader.slot(request.room), table, TAKEOVER_WAIT).await {
             return PeerResponse::NotOwner;
         }
-        let failed = |code| PeerResponse::RpcFailed { refusal: Refusal::new(0, code) };
+        let failed = |code| PeerResponse::RpcFailed { refusal: ErrorEvent::new(0, code) };
         // Read before the look-up, so that a handler cannot be added unseen between the two.
         let is_pending = self.rpc_handlers.is_pending.load(Ordering::SeqCst);
         // A separate task, so that a caller's timeout cannot cancel the handler halfway.
@@ -71,7 +71,7 @@ impl Delivery {
         match task.await {
             Ok(Ok(data)) if data.len() > FRAME_BYTES => failed(ErrorCode::TooLong),
             Ok(Ok(data)) => PeerResponse::Rpc { data },
-            Ok(Err(refusal)) => PeerResponse::RpcFailed { refusal },
+            Ok(Err(error)) => PeerResponse::RpcFailed { refusal: error.into_event(0) },
             Err(_) => failed(ErrorCode::Internal),
         }
     }

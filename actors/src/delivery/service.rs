@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use cluster::NodeId;
 use futures_util::FutureExt;
+use schema::error::ErrorEvent;
 use schema::peer::SessionRoom;
-use schema::server::Refusal;
 use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, UserId};
 
 use crate::delivery::presence::{OnlineDeltas, Presence};
@@ -128,5 +128,5 @@ pub(super) fn run_or_spawn(work: impl Future<Output = ()> + Send + 'static) {
 }
 
 pub fn unavailable(id: u32) -> ServerEvent {
-    ServerEvent::Error(Refusal { retry_after_ms: Some(RETRY_MS), ..Refusal::new(id, ErrorCode::Unavailable) })
+    ServerEvent::Error(ErrorEvent { retry_after_ms: Some(RETRY_MS), ..ErrorEvent::new(id, ErrorCode::Unavailable) })
 }

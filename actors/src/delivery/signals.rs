@@ -3,18 +3,21 @@
 use std::sync::Arc;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::server::Signal;
 use schema::{ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
 use super::service::{Delivery, run_or_spawn};
 use super::signal_queues::{Ephemeral, Turn};
-use crate::error::Refused;
 
 /// One error for every cause, so that it does not reveal whether the room exists.
-const FORBIDDEN: Refused =
-    Refused { code: ErrorCode::Forbidden, reason: "signal dropped: you are not a member of this room, or may not post in it" };
-const QUEUE_FULL: Refused =
-    Refused { code: ErrorCode::Busy, reason: "signal dropped: too many of your signals wait for a permission check" };
+fn forbidden() -> RequestError {
+    RequestError::new(ErrorCode::Forbidden, "signal dropped: you are not a member of this room, or may not post in it")
+}
+
+fn queue_full() -> RequestError {
+    RequestError::new(ErrorCode::Busy, "signal dropped: too many of your signals wait for a permission check")
+}
 
 impl Delivery {
     pub(crate) fn typing(self: &Arc<Self>, room: RoomId, user: UserId, on: bool) {
@@ -26,14 +29,14 @@ impl Delivery {
     }
 
     /// A signal has no request ID, so the error has the ID 0.
-    pub(crate) fn refuse_signal(&self, from: ConnectionId, reason: Refused) {
-        self.subscribers.send(from, ServerEvent::Error(reason.refusal(0)));
+    pub(crate) fn refuse_signal(&self, from: ConnectionId, reason: RequestError) {
+        self.subscribers.send(from, ServerEvent::Error(reason.into_event(0)));
     }
 
     fn handle_in_order(self: &Arc<Self>, room: RoomId, user: UserId, ephemeral: Ephemeral) {
         let mut next = match self.relay.signals.push(room, user, ephemeral) {
             Turn::Now(first) => Some(first),
-            Turn::QueueFull(Ephemeral::Signal { from, .. }) => return self.refuse_signal(from, QUEUE_FULL),
+            Turn::QueueFull(Ephemeral::Signal { from, .. }) => return self.refuse_signal(from, queue_full()),
             Turn::QueueFull(Ephemeral::Typing { .. }) | Turn::Queued => return,
         };
         let ctx = self.clone();
@@ -57,11 +60,11 @@ impl Delivery {
             Ephemeral::Typing { .. } => {}
             Ephemeral::Signal { signal, from } => {
                 if !is_allowed && view.is_some_and(|view| self.reader.is_known_outsider(user, room, &view)) {
-                    return self.refuse_signal(from, FORBIDDEN);
+                    return self.refuse_signal(from, forbidden());
                 }
                 // The full check tells a denial from a failed read, and from a room in which nobody listens.
                 if !is_allowed && let Err(error) = Box::pin(self.reader.permit(user, room, Action::Signal)).await {
-                    return self.refuse_signal(from, if error.code.is_temporary() { error.code.into() } else { FORBIDDEN });
+                    return self.refuse_signal(from, if error.code.is_temporary() { error.code.into() } else { forbidden() });
                 }
                 self.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from));
             }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::peer::PeerMessage;
-use schema::server::{Online, Refusal};
+use schema::server::Online;
 use schema::viewer::Viewers;
 use schema::{ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
@@ -20,14 +21,14 @@ const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(8);
 
 impl Delivery {
     /// On success the response is queued. Otherwise the caller must send the refusal.
-    pub async fn subscribe_viewer(&self, config: &Config, request: ViewerRequest) -> Result<(), Refusal> {
+    pub async fn subscribe_viewer(&self, config: &Config, request: ViewerRequest) -> Result<(), RequestError> {
         let node = NodeInfo { installation: config.installation, heartbeat_ms: config.heartbeat.as_millis() as u32 };
         let subscribed = tokio::time::timeout(SUBSCRIBE_TIMEOUT, self.subscribers.subscribe_viewer(&self.reader, request, node)).await;
-        let result = subscribed.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable)));
+        let result = subscribed.unwrap_or_else(|_| Err(ErrorCode::Unavailable.into()));
         metrics().viewer_subscriptions(result.as_ref().ok().copied()).increment(1);
-        result.map(drop).map_err(|refusal| {
-            let retry_after_ms = refusal.retry_after_ms.or(refusal.code.is_temporary().then_some(RETRY_NODE_MS));
-            Refusal { id: request.id, retry_after_ms, ..refusal }
+        result.map(drop).map_err(|error| {
+            let retry_after_ms = error.retry_after_ms.or(error.code.is_temporary().then_some(RETRY_NODE_MS));
+            RequestError { retry_after_ms, ..error }
         })
     }
 

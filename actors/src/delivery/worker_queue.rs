@@ -13,7 +13,6 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::access::ViewerPolicy;
 use schema::frames::{ExtraServerEvent, SNAPSHOT_LEVEL};
-use schema::refusal::RequestError;
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, IntegrationId, RoomId, ServerEvent, UserId};
 use tokio::sync::mpsc;
@@ -55,18 +54,6 @@ impl EncodedEvent {
             extra,
             json: OnceLock::new(),
             msgpack: OnceLock::new(),
-            split: OnceLock::new(),
-            times_ignored: AtomicU32::new(0),
-        }))
-    }
-    /// The response to request `id`. It is encoded at once, because a [`ServerEvent`] cannot hold the error's reason.
-    pub fn error(id: u32, error: RequestError) -> Self {
-        let [json, msgpack] = [Format::Json, Format::MessagePack].map(|format| OnceLock::from(error.encode(id, format)));
-        Self(Arc::new(Encodings {
-            event: ServerEvent::Error(error.into_refusal(id)),
-            extra: None,
-            json,
-            msgpack,
             split: OnceLock::new(),
             times_ignored: AtomicU32::new(0),
         }))

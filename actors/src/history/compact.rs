@@ -4,14 +4,14 @@
 
 use std::ops::RangeInclusive;
 
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::ExpiredRange;
 use schema::{Event, EventBody, RoomId, UserId, limits, rest};
-use store::Error;
+use store::{Error, code_of};
 
 use super::page::PAGE_BYTES_MAX;
 use super::{LatestEdits, PageQuery, Reader, View};
-use crate::error::{Refused, code_of};
 use crate::journal::weight;
 
 /// Maximum events per read. If a full read contains no wanted event, the scan jumps to the nearest message.
@@ -38,7 +38,7 @@ enum Relevance {
 impl Reader {
     /// Up to `limit` timeline events with their latest annotations, and up to as many membership changes. `from..=to` is the range covered,
     /// and contains no other messages.
-    pub(crate) async fn compact_page(&self, view: &View, user: UserId, query: PageQuery) -> Result<rest::Page, Refused> {
+    pub(crate) async fn compact_page(&self, view: &View, user: UserId, query: PageQuery) -> Result<rest::Page, RequestError> {
         let span = self.span_for(view, user, query).await?;
         let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
         let (pivot, newer) = match (query.after, query.around.or(query.at)) {

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use schema::authz::{Action, Context, Facts, Principal, decide};
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::RoomFloor;
 use schema::wire::Format;
 use schema::{ErrorCode, Event, EventBody, RoomId, UserId, limits, rest};
+use store::code_of;
 
 use super::{Reader, View};
-use crate::error::{Refused, code_of};
 
 /// Selects a page. At most one of `before`, `after`, `around` and `at` may be set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -38,20 +39,20 @@ pub struct EncodedPage {
 
 impl Reader {
     /// Fails with `not_found` if the room is missing or the user may not read it, and `bad_request` for a bad limit or several positions.
-    pub async fn page(&self, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, Refused> {
+    pub async fn page(&self, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, RequestError> {
         let view = self.view(query.room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
         self.page_of(&view, user, query).await
     }
 
     /// Like `page`, for a caller that already has the room's view.
-    pub async fn page_of(&self, view: &View, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, Refused> {
+    pub async fn page_of(&self, view: &View, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, RequestError> {
         let room = query.room;
         let span = self.span_for(view, user, query).await?;
         Ok(self.cache.page(room, view, span, self.read_page(room, view, span)).await.map_err(code_of)?)
     }
 
     /// Like `page_of`, but returns the encoded page.
-    pub async fn encoded_page_of(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Result<EncodedPage, Refused> {
+    pub async fn encoded_page_of(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Result<EncodedPage, RequestError> {
         let room = query.room;
         let span = self.span_for(view, user, query).await?;
         Ok(self.cache.encoded(room, view, span, format, self.read_page(room, view, span)).await.map_err(code_of)?)
@@ -73,7 +74,7 @@ impl Reader {
     }
 
     /// Authorises the user and resolves the query to a span. Fails with `not_found` if the user may not read the room.
-    pub(super) async fn span_for(&self, view: &View, user: UserId, query: PageQuery) -> Result<Span, Refused> {
+    pub(super) async fn span_for(&self, view: &View, user: UserId, query: PageQuery) -> Result<Span, RequestError> {
         let room = query.room;
         if !self.has_member(room, view, user).await.map_err(code_of)? {
             return Err(ErrorCode::NotFound.into());
@@ -126,10 +127,10 @@ impl Reader {
 }
 
 /// Returns `None` for an `at` query, which needs a lookup.
-fn span(view: &View, query: PageQuery, is_current_only: bool) -> Result<Option<Span>, Refused> {
+fn span(view: &View, query: PageQuery, is_current_only: bool) -> Result<Option<Span>, RequestError> {
     let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
     if limit == 0 || limit > limits::PAGE_MAX {
-        return Err(Refused::bad("field `limit`: must be between 1 and `page_max`"));
+        return Err(RequestError::bad_request("field `limit`: must be between 1 and `page_max`"));
     }
     let limit = limit as u64;
     let ending = |to: u64| Span { from: to.saturating_sub(limit - 1).max(1), to, focus: to, is_current_only };
@@ -143,7 +144,7 @@ fn span(view: &View, query: PageQuery, is_current_only: bool) -> Result<Option<S
         }
         (None, None, Some(middle), None) => Ok(Some(around(middle.clamp(1, view.head)))),
         (None, None, None, Some(_)) => Ok(None),
-        _ => Err(Refused::bad("fields `before`, `after`, `around`, `at`: specify at most one")),
+        _ => Err(RequestError::bad_request("fields `before`, `after`, `around`, `at`: specify at most one")),
     }
 }
 

@@ -2,13 +2,12 @@
 
 use schema::access::RoomAccess;
 use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, PostingMode, Principal, Restrictions, Right, decide};
+use schema::error::RequestError;
 use schema::future::boxed;
-use schema::refusal::RequestError;
-use schema::server::Refusal;
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
+use store::code_of;
 
 use super::{Reader, View};
-use crate::error::code_of;
 use crate::restrictions::{Concealed, LOADS_MAX, RestrictionSource, Subject};
 
 fn failure(error: store::Error) -> RequestError {
@@ -37,11 +36,7 @@ impl Reader {
     }
 
     /// Decides whether the user could join the channel if it were not archived.
-    pub async fn permit_browsing(&self, user: UserId, room: RoomId) -> Result<(), Refusal> {
-        self.decide_browsing(user, room).await.map_err(|error| error.into_refusal(0))
-    }
-
-    async fn decide_browsing(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
+    pub async fn permit_browsing(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         match self.permit(user, room, Action::Join).await {
             Err(error) if error.code == ErrorCode::Archived => {}
             decision => return decision,
@@ -75,8 +70,8 @@ impl Reader {
     }
 
     /// Decides whether a signed-in user may view an open room. It reads nothing but cached sanctions.
-    pub(crate) async fn permit_viewer(&self, user: UserId, room: RoomId, view: &View, access: RoomAccess) -> Result<(), Refusal> {
-        self.decide_for_viewer(user, room, view, access, Action::View).await.map_err(|error| error.into_refusal(0))
+    pub(crate) async fn permit_viewer(&self, user: UserId, room: RoomId, view: &View, access: RoomAccess) -> Result<(), RequestError> {
+        self.decide_for_viewer(user, room, view, access, Action::View).await
     }
 
     /// Decides an action of a signed-in viewer whom `access` admits.

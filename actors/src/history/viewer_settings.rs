@@ -1,13 +1,13 @@
 //! Stores and reads the settings that are saved with a room's access.
 
 use schema::access::{RoomAccess, ViewerSettings};
+use schema::error::RequestError;
 use schema::record::ViewerSettingsRow;
 use schema::{Cmid, ErrorCode, EventBody, RoomId};
 use store::memory::{Bounds, Cache};
-use store::{Error, RecordsExt, Write};
+use store::{Error, RecordsExt, Write, code_of};
 
 use super::Reader;
-use crate::error::{Refused, code_of};
 
 /// By room and seq of the `access_changed` event. An entry never becomes stale.
 pub(super) struct SettingsCache(Cache<(RoomId, u64), Option<ViewerSettings>>);
@@ -54,9 +54,9 @@ impl Reader {
     }
 
     /// Must succeed before the `SetAccess` command with this cmid is submitted. The settings take effect with its event.
-    pub async fn stage_viewer_settings(&self, room: RoomId, cmid: Cmid, settings: ViewerSettings) -> Result<(), Refused> {
+    pub async fn stage_viewer_settings(&self, room: RoomId, cmid: Cmid, settings: ViewerSettings) -> Result<(), RequestError> {
         if let Some(budget) = settings.budget {
-            budget.validate().map_err(Refused::bad)?;
+            budget.validate().map_err(RequestError::bad_request)?;
         }
         if self.stored_viewer_settings(room, cmid).await.map_err(code_of)?.is_some_and(|stored| stored != settings) {
             return Err(ErrorCode::IdConflict.into());

@@ -7,10 +7,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::hash::FastMap;
 use schema::{ErrorCode, RoomId, SlotId};
-
-use crate::error::Refused;
 
 #[derive(Clone, Copy, Debug)]
 pub struct AdmissionLimits {
@@ -28,14 +27,14 @@ pub enum QueueFull {
     Node,
 }
 
-impl From<QueueFull> for Refused {
+impl From<QueueFull> for RequestError {
     fn from(full: QueueFull) -> Self {
-        let reason = match full {
+        let message = match full {
             QueueFull::Room => ErrorCode::Busy.sentence(),
             QueueFull::Slot => "slot queue is full; retry later",
             QueueFull::Node => "node queue is full; retry later",
         };
-        Self { code: ErrorCode::Busy, reason }
+        Self::new(ErrorCode::Busy, message)
     }
 }
 

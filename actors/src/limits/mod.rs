@@ -9,10 +9,11 @@ mod throughput;
 
 use schema::ErrorCode;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 
-use crate::error::Refused;
-
-pub(crate) const OVERLOADED: Refused = Refused { code: ErrorCode::Busy, reason: "node is overloaded; retry after the delay" };
+pub(crate) fn overloaded_error() -> RequestError {
+    RequestError::new(ErrorCode::Busy, "node is overloaded; retry after the delay")
+}
 
 /// The retry delay suggested to a client after a temporary rejection.
 pub const RETRY_MS: u32 = 250;

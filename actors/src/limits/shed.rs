@@ -4,8 +4,8 @@
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 
-use crate::error::Refused;
 use crate::telemetry::metrics::metrics;
 
 /// Request classes, in the order in which they are shed.
@@ -33,11 +33,11 @@ impl Shed {
     }
 
     /// Fails with `busy` while this class is being shed.
-    pub fn check(&self, class: Class) -> Result<(), Refused> {
+    pub fn check(&self, class: Class) -> Result<(), RequestError> {
         if class as u8 >= self.0.load(Ordering::Relaxed) {
             return Ok(());
         }
         metrics().shed(class as usize).increment(1);
-        Err(Refused { code: ErrorCode::Busy, reason: "node is low on memory; retry later" })
+        Err(RequestError::new(ErrorCode::Busy, "node is low on memory; retry later"))
     }
 }

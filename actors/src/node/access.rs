@@ -4,10 +4,9 @@ use std::sync::Weak;
 use std::sync::atomic::Ordering;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::level::FeatureLevel;
 use schema::peer::RoomRpc;
-use schema::refusal::RequestError;
-use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Node;
@@ -20,12 +19,7 @@ use crate::room::policy::Policy;
 
 impl Node {
     /// Decides whether the user may perform the action in the room. Commands need no such call, because their room decides.
-    pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Refusal> {
-        self.decide(user, room, action).await.map_err(|error| error.into_refusal(0))
-    }
-
-    /// Like [`Self::permit`], with the reason.
-    pub async fn decide(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
+    pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
         self.reader().permit(user, room, action).await
     }
 
@@ -70,7 +64,7 @@ impl Node {
     }
 
     /// Runs the request on the room's owner node, at most once. The service's handler authorises it.
-    pub async fn rpc(&self, request: RoomRpc) -> Result<String, Refusal> {
+    pub async fn rpc(&self, request: RoomRpc) -> Result<String, RequestError> {
         self.services.delivery.rpc(request).await
     }
 

@@ -2,19 +2,20 @@
 
 use schema::client::{self, Signal};
 use schema::draft::{Precondition, ReplaceDraft};
+use schema::error::{ErrorEvent, RequestError};
 use schema::peer::{PeerMessage, ReadMarker, Topic, TopicChange};
-use schema::server::{Done, Refusal};
+use schema::server::Done;
 use schema::wire::Format;
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId, limits};
+use store::code_of;
 
 use super::Node;
 use crate::delivery::subscribers::Subscribers;
 use crate::delivery::unavailable;
-use crate::error::{Refused, code_of};
 use crate::history::{Confirmation, View};
 use crate::limits::shed::Class;
-use crate::limits::{OVERLOADED, RETRY_NODE_MS};
-use crate::session::core::BEYOND_HEAD;
+use crate::limits::{RETRY_NODE_MS, overloaded_error};
+use crate::session::core::beyond_head_error;
 use crate::telemetry::metrics::metrics;
 
 impl Node {
@@ -42,7 +43,7 @@ impl Node {
                 self.route_client_event(user, connection, ClientEvent::Draft(client::Draft { id, room, text }), Some(replaces));
             }
             Err(error) => {
-                let refusal = Refusal { message: error.0, ..Refusal::new(id, ErrorCode::BadRequest) };
+                let refusal = ErrorEvent { message: error.0, ..ErrorEvent::new(id, ErrorCode::BadRequest) };
                 self.services.subscribers.send(connection, ServerEvent::Error(refusal));
             }
         }
@@ -127,10 +128,10 @@ impl Node {
     }
 
     /// Presence, typing and signals give way first, to overload and to memory pressure.
-    fn admit_ephemeral(&self) -> Result<(), Refused> {
+    fn admit_ephemeral(&self) -> Result<(), RequestError> {
         if self.is_overloaded() {
             metrics().shed(Class::Presence as usize).increment(1);
-            return Err(OVERLOADED);
+            return Err(overloaded_error());
         }
         self.services.shed.check(Class::Presence)
     }
@@ -143,17 +144,17 @@ impl Node {
         let services = self.services.clone();
         tokio::spawn(async move {
             let response = match services.reader.head(room, Confirmation::Now).await {
-                Ok(head) if head < seq => ServerEvent::Error(BEYOND_HEAD.refusal(id)),
+                Ok(head) if head < seq => ServerEvent::Error(beyond_head_error().into_event(id)),
                 _ => unavailable(id),
             };
             services.subscribers.send(connection, response);
         });
     }
 
-    fn refuse(&self, connection: ConnectionId, id: u32, reason: impl Into<Refused>) {
+    fn refuse(&self, connection: ConnectionId, id: u32, reason: impl Into<RequestError>) {
         let refused = reason.into();
         let retry_after_ms = refused.code.is_temporary().then_some(RETRY_NODE_MS);
-        self.services.subscribers.send(connection, ServerEvent::Error(Refusal { retry_after_ms, ..refused.refusal(id) }));
+        self.services.subscribers.send(connection, ServerEvent::Error(ErrorEvent { retry_after_ms, ..refused.into_event(id) }));
     }
 
     fn watch(&self, user: UserId, connection: ConnectionId, id: u32, users: Vec<UserId>) {
@@ -200,10 +201,10 @@ impl Node {
         }
     }
 
-    fn route_signal(&self, user: UserId, connection: ConnectionId, signal: Signal) -> Result<(), Refused> {
+    fn route_signal(&self, user: UserId, connection: ConnectionId, signal: Signal) -> Result<(), RequestError> {
         let Signal { room, kind, data } = signal;
         if kind.len() + data.len() > limits::SIGNAL_BYTES_MAX {
-            return Err(Refused { code: ErrorCode::TooLong, reason: "fields `kind`, `data`: exceed `signal_bytes_max` together" });
+            return Err(RequestError::new(ErrorCode::TooLong, "fields `kind`, `data`: exceed `signal_bytes_max` together"));
         }
         let Some(owner) = self.services.reader.owner(room) else {
             self.services.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);
@@ -215,10 +216,10 @@ impl Node {
 
     /// Sets a read marker without a connection, for REST. The marker is stored before this returns, because no client would resend it.
     /// Errors: `not_found`, `bad_request` beyond the head, `unavailable`.
-    pub async fn read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) -> Result<(), Refused> {
+    pub async fn read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) -> Result<(), RequestError> {
         self.check_member(room, user).await?;
         let view = self.services.reader.view(room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
-        let (seq, ordinal) = validate_marker(&view, seq, ordinal).ok_or(BEYOND_HEAD)?;
+        let (seq, ordinal) = validate_marker(&view, seq, ordinal).ok_or_else(beyond_head_error)?;
         let marker = ReadMarker { seq, ordinal, delivered: seq };
         Ok(self.services.sessions.store_marker(user, room, marker).await.map_err(code_of)?)
     }

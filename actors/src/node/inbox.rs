@@ -4,14 +4,15 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use futures_util::future::{BoxFuture, join_all, try_join_all};
+use schema::error::RequestError;
 use schema::peer::SessionRoom;
 use schema::rest::OlderUnread;
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use store::code_of;
 
 use super::Node;
 use crate::delivery::room_state;
-use crate::error::{Refused, code_of};
 use crate::history::{AnnotatedMessages, Counted, OverBudget, PageStart, ScanBudget, Unread, View, empty_if_damaged};
 use crate::limits::shed::Class;
 
@@ -103,7 +104,7 @@ impl Budgets {
 impl Node {
     /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages,
     /// and so are declined requests.
-    pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+    pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), RequestError> {
         self.inbox_page(user, query, Counted::All, None).await
     }
 
@@ -113,12 +114,12 @@ impl Node {
         user: UserId,
         query: InboxQuery,
         selection: &dyn RoomSelection,
-    ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+    ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), RequestError> {
         self.inbox_page(user, query, Counted::All, Some(selection)).await
     }
 
     /// Like `inbox`, but replies that were sent only to a thread are uncounted too, except in direct rooms.
-    pub async fn timeline_inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+    pub async fn timeline_inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), RequestError> {
         self.inbox_page(user, query, Counted::Timeline, None).await
     }
 
@@ -128,7 +129,7 @@ impl Node {
         query: InboxQuery,
         counted: Counted,
         selection: Option<&dyn RoomSelection>,
-    ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+    ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), RequestError> {
         self.services.shed.check(Class::History)?;
         let mut listed = self.services.sessions.rooms_of(user).await?;
         listed.retain(|entry| query.kind.is_none_or(|kind| (kind == RoomKind::Direct) == entry.room.is_direct()));
@@ -256,7 +257,7 @@ impl Node {
         room: RoomId,
         start: PageStart,
         limit: usize,
-    ) -> Result<AnnotatedMessages, Refused> {
+    ) -> Result<AnnotatedMessages, RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(room).await?.ok_or(ErrorCode::NotFound)?;
         if let Some(user) = member

@@ -21,9 +21,9 @@ use std::time::Duration;
 
 use cluster::{NodeId, Ring, Table};
 use ractor::Actor;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::peer::PeerMessage;
-use schema::server::Refusal;
 use schema::{ConnectionId, LoginId, RoomId, SlotId, UserId};
 use store::{Journal, Records};
 use tokio::sync::oneshot;
@@ -144,7 +144,7 @@ impl Node {
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.
-    pub async fn attach(&self, request: ConnectRequest) -> Result<(), Refusal> {
+    pub async fn attach(&self, request: ConnectRequest) -> Result<(), RequestError> {
         crate::connect::initial_sync::sync_connection(&self.services.connector, request).await
     }
 

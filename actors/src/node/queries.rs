@@ -8,15 +8,16 @@ use futures_util::future::join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::authz::Action;
 use schema::client::Status;
+use schema::error::RequestError;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::server::{RoomState, UserStatus};
 use schema::wire::Format;
 use schema::{ErrorCode, Role, RoomId, UserId, limits, rest};
+use store::code_of;
 
 use super::Node;
 use crate::delivery::presence::ANY_ROOM;
 use crate::delivery::{room_state, stored_receipts};
-use crate::error::{Refused, code_of};
 use crate::history::EncodedPage;
 use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged, presence_rooms};
 use crate::limits::shed::Class;
@@ -27,14 +28,14 @@ const CONCURRENT_VIEWS_MAX: usize = 64;
 
 impl Node {
     /// Errors: as `Reader::page`.
-    pub async fn history(&self, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, Refused> {
+    pub async fn history(&self, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(query.room).await?.ok_or(ErrorCode::NotFound)?;
         self.services.reader.page_of(&view, user, query).await
     }
 
     /// Like [`Self::history`], but returns the page encoded for a connection or for REST.
-    pub async fn page(&self, user: UserId, query: PageQuery, format: Format) -> Result<EncodedPage, Refused> {
+    pub async fn page(&self, user: UserId, query: PageQuery, format: Format) -> Result<EncodedPage, RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(query.room).await?.ok_or(ErrorCode::NotFound)?;
         self.services.reader.encoded_page_of(&view, user, query, format).await
@@ -50,7 +51,7 @@ impl Node {
     }
 
     /// A page in which edits, reactions and pins do not count towards the limit. Errors: as `Reader::page`.
-    pub async fn compact_page(&self, user: UserId, query: PageQuery) -> Result<rest::Page, Refused> {
+    pub async fn compact_page(&self, user: UserId, query: PageQuery) -> Result<rest::Page, RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(query.room).await?.ok_or(ErrorCode::NotFound)?;
         self.services.reader.compact_page(&view, user, query).await
@@ -85,15 +86,15 @@ impl Node {
     }
 
     /// Errors: `not_found`; `too_long` for more than `limits::RESUME_ROOM_EVENTS_MAX` events; `bad_request` beyond the head.
-    pub async fn state_hash(&self, user: UserId, room: RoomId, from: u64, to: u64) -> Result<String, Refused> {
+    pub async fn state_hash(&self, user: UserId, room: RoomId, from: u64, to: u64) -> Result<String, RequestError> {
         self.services.shed.check(Class::History)?;
         self.check_member(room, user).await?;
         let view = self.services.reader.view(room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
         if from == 0 || from > to || to > view.head {
-            return Err(Refused::bad("fields `from`, `to`: must satisfy 1 <= from <= to <= the room's head"));
+            return Err(RequestError::bad_request("fields `from`, `to`: must satisfy 1 <= from <= to <= the room's head"));
         }
         if to - from >= limits::RESUME_ROOM_EVENTS_MAX {
-            return Err(Refused { code: ErrorCode::TooLong, reason: "fields `from`, `to`: range exceeds `resume_room_events_max`" });
+            return Err(RequestError::new(ErrorCode::TooLong, "fields `from`, `to`: range exceeds `resume_room_events_max`"));
         }
         let events = self.services.reader.events(room, from, to).await.map_err(code_of)?;
         Ok(schema::fold::RoomFold::of(room, events.iter().map(|event| &**event)).hash())

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::peer::RoomRpc;
-use schema::server::Refusal;
 use schema::wire::{from_json, to_json};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
@@ -60,7 +60,7 @@ impl Node {
         let rpc = RoomRpc { room: request.room, user: UserId::SYSTEM, from_client: false, service: SERVICE.into(), data: json(&request) };
         let reason = match self.rpc(rpc).await.map(|data| from_json(data.as_bytes())) {
             Ok(Ok(status)) => return status,
-            Ok(Err(_)) | Err(Refusal { code: ErrorCode::NotFound, .. }) => "the room's owner runs another release; finish the upgrade",
+            Ok(Err(_)) | Err(RequestError { code: ErrorCode::NotFound, .. }) => "the room's owner runs another release; finish the upgrade",
             Err(_) => "the room's owner did not respond; run the command again",
         };
         RepairStatus::Failed { reason: reason.into() }
@@ -80,11 +80,11 @@ impl Node {
 }
 
 impl Repairs {
-    async fn poll(self: Arc<Self>, rpc: RoomRpc) -> Result<String, Refusal> {
+    async fn poll(self: Arc<Self>, rpc: RoomRpc) -> Result<String, RequestError> {
         if rpc.from_client {
-            return Err(Refusal::new(0, ErrorCode::NotFound));
+            return Err(ErrorCode::NotFound.into());
         }
-        let request: RepairRequest = from_json(rpc.data.as_bytes()).map_err(|_| Refusal::new(0, ErrorCode::BadRequest))?;
+        let request: RepairRequest = from_json(rpc.data.as_bytes()).map_err(|_| RequestError::from(ErrorCode::BadRequest))?;
         let mut status = match self.statuses.lock().entry(request) {
             Entry::Occupied(entry) => entry.get().clone(),
             Entry::Vacant(entry) => {
@@ -95,7 +95,7 @@ impl Repairs {
         };
         let finished = status.wait_for(|status| !matches!(status, RepairStatus::Running { .. }));
         if matches!(tokio::time::timeout(POLL_TIMEOUT, finished).await, Ok(Err(_))) {
-            return Err(Refusal::new(0, ErrorCode::Internal));
+            return Err(ErrorCode::Internal.into());
         }
         Ok(json(&*status.borrow()))
     }

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::error::RequestError;
 use schema::hash::FastMap;
-use schema::refusal::RequestError;
 use schema::rest::Committed;
 use schema::{Cmid, RoomId, UserId};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
 use super::Node;
-use crate::error::Refused;
 use crate::limits::RETRY_NODE_MS;
 use crate::limits::shed::Class;
 use crate::room::Request;
@@ -93,11 +92,7 @@ impl Node {
 
     /// Responds to a submission that its caller does not pass to [`Self::submit`].
     pub fn respond(&self, destination: Destination, result: Result<Committed, RequestError>) {
-        let subscribers = &self.services.subscribers;
-        match result {
-            Ok(committed) => subscribers.respond(destination.address(Ok(committed)).into_iter().collect()),
-            Err(error) => destination.reject(error, subscribers),
-        }
+        self.services.subscribers.respond(destination.address(result).into_iter().collect());
     }
 
     /// Admission control: takes the command's permits, or rejects the command and returns `None`. The room authorises it later.
@@ -122,15 +117,15 @@ impl Node {
             && is_client
             && !header.room.is_client_generated()
         {
-            responder.refuse(Refused::bad(NEW_ROOM), None);
+            responder.refuse(RequestError::bad_request(NEW_ROOM), None);
             return None;
         }
         if is_client && header.cmid.is_link_join() {
-            responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
+            responder.refuse(RequestError::bad_request("field `cmid`: this prefix is reserved for invitation links"), None);
             return None;
         }
         if is_client && header.cmid.is_erasure() {
-            responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for the erasure of accounts"), None);
+            responder.refuse(RequestError::bad_request("field `cmid`: this prefix is reserved for the erasure of accounts"), None);
             return None;
         }
         if let Err(reason) = services.shed.check(Class::Send) {

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use schema::client::{Messages, Status};
+use schema::error::RequestError;
 use schema::frames::{ExtraServerEvent, ViewerPage};
-use schema::server::{Refusal, UserStatus};
+use schema::server::UserStatus;
 use schema::viewer::MessagePage;
 use schema::{ErrorCode, RoomId, ServerEvent, UserId, limits, rest};
+use store::code_of;
 
 use super::Node;
 use crate::delivery::ViewerRequest;
 use crate::delivery::worker_queue::EncodedEvent;
-use crate::error::{Refused, code_of};
 use crate::history::{PageQuery, finish};
 use crate::limits::RETRY_NODE_MS;
 use crate::limits::shed::Class;
@@ -21,9 +22,9 @@ const MEMBERS_SCANNED_MAX: usize = 2_000;
 
 impl Node {
     /// Subscribes a connection to an open room, and responds to its request. On error, the caller must send the refusal.
-    pub async fn subscribe_viewer(&self, request: ViewerRequest) -> Result<(), Refusal> {
+    pub async fn subscribe_viewer(&self, request: ViewerRequest) -> Result<(), RequestError> {
         let shed = self.services.shed.check(Class::History);
-        shed.map_err(|refused| Refusal { retry_after_ms: Some(RETRY_NODE_MS), ..refused.refusal(request.id) })?;
+        shed.map_err(|error| RequestError { retry_after_ms: Some(RETRY_NODE_MS), ..error })?;
         self.services.delivery.subscribe_viewer(&self.services.env.config, request).await
     }
 
@@ -43,7 +44,7 @@ impl Node {
     }
 
     /// A compact page with the names of its authors. Errors: as [`Self::compact_page`].
-    pub async fn message_page(&self, user: UserId, Messages { id, room, before, limit }: Messages) -> Result<MessagePage, Refused> {
+    pub async fn message_page(&self, user: UserId, Messages { id, room, before, limit }: Messages) -> Result<MessagePage, RequestError> {
         let page = self.compact_page(user, PageQuery { room, before, limit, ..PageQuery::default() }).await?;
         let rest::Page { from, to, head, events, marks, .. } = page;
         let authors = self.reader().authors_of(&events).await.map_err(code_of)?;
@@ -51,7 +52,11 @@ impl Node {
     }
 
     /// The response to `messages` for a viewer of level 5. The caller must know that the connection views the room.
-    pub async fn viewer_page(&self, user: Option<UserId>, Messages { id, room, before, limit }: Messages) -> Result<EncodedEvent, Refused> {
+    pub async fn viewer_page(
+        &self,
+        user: Option<UserId>,
+        Messages { id, room, before, limit }: Messages,
+    ) -> Result<EncodedEvent, RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(room).await?.ok_or(ErrorCode::NotFound)?;
         let reader = self.services.reader.without_reactions();

@@ -8,7 +8,6 @@ use cluster::link::ReceivedMessage;
 use schema::ClientEvent;
 use schema::draft::Precondition;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse, Position, UserChange};
-use schema::refusal::RequestError;
 use schema::wire::{DecodeError, from_msgpack, to_msgpack};
 use tokio::time::Instant;
 
@@ -94,14 +93,7 @@ fn dispatch_message(ctx: &Arc<Inbound>, frame: ReceivedMessage, message: Result<
             let connection = ctx.env.peers.local_connection_id(frame.from.node, connection);
             ctx.sessions.handle_client_event(user, connection, event, is_beyond_head, Precondition::from_peer(&frame.body));
         }
-        Ok(message) => match RequestError::from_peer(&message, &frame.body) {
-            Some((token, error)) => {
-                if let Some(responder) = ctx.rooms.forwards.complete(token) {
-                    responder.reject(error);
-                }
-            }
-            None => messages::handle_message(ctx, frame.from.node, frame.table, message),
-        },
+        Ok(message) => messages::handle_message(ctx, frame.from.node, frame.table, message),
         Err(error) => dispatch_extra(ctx, &frame).unwrap_or_else(|_| report_undecodable(frame.from.node, &error)),
     }
 }

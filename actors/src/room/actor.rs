@@ -9,13 +9,13 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
 use schema::peer::trace::Step;
 use schema::{ErrorCode, Event, RoomId, UserId};
+use store::code_of;
 use tokio::time::Instant;
 
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
 use super::memory::{IDLE_MIN, RoomUsage};
-use super::policy::{ReviewContext, Ruling};
+use super::policy::ReviewContext;
 use super::{facts, load};
-use crate::error::code_of;
 use crate::history::Reader;
 use crate::journal::Submitter;
 use crate::limits::RETRY_MS;
@@ -279,12 +279,11 @@ impl State {
         let now_ms = if is_clock_behind { core.state().at } else { wall_ms };
         let policy = self.ctx.policy.get().and_then(Weak::upgrade);
         let source = self.ctx.reader.restrictions.get();
-        let pending = &mut self.pending;
-        let mut apply = |review: Ruling, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);
+        let mut spawn = |load: Load, token: u64| spawn_load(load, token, myself);
         let budget = |seq: u64| budget_at(&self.ctx.reader, self.room, seq);
         let uptime_us = self.activated_at.elapsed().as_micros() as u64;
         let mut context =
-            ReviewContext { source: source.as_deref(), policy: policy.as_deref(), budget: &budget, uptime_us, apply: &mut apply };
+            ReviewContext { source: source.as_deref(), policy: policy.as_deref(), budget: &budget, uptime_us, spawn_load: &mut spawn };
         inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut context, &mut effects));
         let join_markers = core.take_join_markers();
         // Sent ahead of the join, so that the member's devices never see the history as unread.
@@ -302,13 +301,7 @@ impl State {
                     }
                     debug_assert!(self.pending.contains_key(&token), "a request gets a second response");
                     match self.pending.remove(&token).map(|request| request.responder) {
-                        Some(responder) if responder.is_ordered_with_events() => {
-                            // A denial is sent at once, and must not overtake earlier responses.
-                            if responder.is_denied(&outcome) {
-                                self.ctx.subscribers.respond(std::mem::take(&mut responses));
-                            }
-                            responses.extend(responder.into_response(outcome));
-                        }
+                        Some(responder) if responder.is_ordered_with_events() => responses.extend(responder.into_response(outcome)),
                         Some(responder) => direct_responses.push((responder, outcome)),
                         None => {}
                     }
@@ -349,23 +342,11 @@ fn budget_at(reader: &Reader, room: RoomId, seq: u64) -> Result<Option<ViewerBud
     Err(Box::pin(async move { reader.viewer_settings(room, seq).await.map(drop).map_err(code_of) }))
 }
 
-/// Performs the parts of a review that the core cannot: attaching a denial to the responses, and running the policy's future.
-fn apply_review(review: Ruling, token: u64, retries: &[u64], pending: &mut FastMap<u64, PendingRequest>, room: &ActorRef<RoomMessage>) {
-    match review {
-        Ruling::Allow | Ruling::NeedRole => {}
-        Ruling::Deny(denial) => {
-            for token in retries.iter().copied().chain([token]) {
-                if let Some(request) = pending.get_mut(&token) {
-                    request.responder.explain(denial.clone());
-                }
-            }
-        }
-        Ruling::Wait(work) => {
-            let room = room.clone();
-            tokio::spawn(async move {
-                let fact = work.await.map(|()| Fact::PolicyReady);
-                let _ = room.cast(RoomMessage::Fetched { token, fact });
-            });
-        }
-    }
+/// Runs the future that a request waits for, and tells the room when it has completed.
+fn spawn_load(load: Load, token: u64, room: &ActorRef<RoomMessage>) {
+    let room = room.clone();
+    tokio::spawn(async move {
+        let fact = load.await.map(|()| Fact::PolicyReady);
+        let _ = room.cast(RoomMessage::Fetched { token, fact });
+    });
 }

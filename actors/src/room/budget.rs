@@ -5,8 +5,8 @@
 
 use schema::access::ViewerBudget;
 use schema::client::RoomCommand;
+use schema::error::{Reason, RequestError};
 use schema::hash::FastMap;
-use schema::refusal::{Reason, RequestError};
 use schema::timing::RateLimiter;
 use schema::wire::to_json;
 use schema::{ErrorCode, Event, EventBody, UserId};

@@ -10,6 +10,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::error::RequestError;
 use schema::level::FeatureLevel;
 use schema::peer::{ReadMarker, RoomSnapshot};
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
@@ -18,11 +19,10 @@ use self::undecided::UndecidedRequest;
 use super::budget::{self, Cost, Meter};
 use super::exactly_once::{self, Lookup};
 use super::join_markers::JoinMarkers;
-use super::policy::{Candidate, DENIED, Policy, ReviewContext, Ruling};
+use super::policy::{Candidate, Policy, ReviewContext, Ruling};
 use super::references;
 use super::rules::{self, Rules, Verdict};
 use super::state::State;
-use crate::error::Refused;
 use crate::restrictions::LOADS_MAX;
 
 /// A request, with the token that the actor assigned to it.
@@ -115,7 +115,7 @@ pub enum Outcome {
         ordinal: u64,
         at: u64,
     },
-    Refused(Refused),
+    Refused(RequestError),
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -197,7 +197,7 @@ impl Core {
     }
 
     pub fn handle(&mut self, input: Input, now_ms: u64, effects: &mut Vec<Effect>) {
-        let mut context = ReviewContext { source: None, policy: None, budget: &|_| Ok(None), uptime_us: 0, apply: &mut |_, _, _| {} };
+        let mut context = ReviewContext { source: None, policy: None, budget: &|_| Ok(None), uptime_us: 0, spawn_load: &mut |_, _| {} };
         self.handle_gated(input, now_ms, &mut context, effects);
     }
 
@@ -276,10 +276,7 @@ impl Core {
             Decision::Review(Ruling::Wait(_)) if facts.iter().filter(|fact| matches!(fact, Fact::PolicyReady)).count() >= LOADS_MAX => {
                 Decision::Done(Outcome::Refused(ErrorCode::Busy.into()))
             }
-            Decision::Review(denial @ Ruling::Deny(_)) => {
-                (context.apply)(denial, request.token, &undecided.retries);
-                Decision::Done(Outcome::Refused(DENIED))
-            }
+            Decision::Review(Ruling::Deny(error)) => Decision::Done(Outcome::Refused(error)),
             decision => decision,
         };
         // The sender of a duplicate check takes `out_of_order` as final.
@@ -295,8 +292,9 @@ impl Core {
                 effects.push(Effect::Fetch { token: request.token, need });
                 self.defer(undecided);
             }
-            Decision::Review(wait) => {
-                (context.apply)(wait, request.token, &undecided.retries);
+            Decision::Review(ruling) => {
+                let Ruling::Wait(load) = ruling else { unreachable!("every other ruling has become a decision") };
+                (context.spawn_load)(load, request.token);
                 self.defer(undecided);
             }
             Decision::Admit(event) => {
@@ -357,7 +355,9 @@ impl Core {
                         Err(need) => return Decision::Need(need),
                     }
                 }
-                Ruling::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
+                Ruling::NeedRole => {
+                    return Decision::Done(Outcome::Refused(RequestError::new(ErrorCode::Forbidden, "refused by moderation")));
+                }
                 review => return Decision::Review(review),
             }
         }
@@ -409,12 +409,14 @@ impl Core {
             return Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into()));
         }
         match rules.evaluate(&self.state, request, facts) {
-            Err(Verdict::Refuse(Refused { code: ErrorCode::IdConflict, .. })) if self.reopens_direct_room(request) => {
+            Err(Verdict::Refuse(RequestError { code: ErrorCode::IdConflict, .. })) if self.reopens_direct_room(request) => {
                 self.already_created()
             }
             Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
             // Checked after the rules, so that a non-member cannot discover a room by guessing heads.
-            _ if request.header.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_EXCEEDS_HEAD))),
+            _ if request.header.after > self.state.head => {
+                Decision::Done(Outcome::Refused(RequestError::bad_request(rules::AFTER_EXCEEDS_HEAD)))
+            }
             Ok(_) if is_duplicate_check => Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into())),
             Ok(body) => Decision::Admit(self.event(request, body, now_ms)),
             Err(Verdict::Need(need)) => Decision::Need(need),

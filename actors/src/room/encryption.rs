@@ -1,24 +1,25 @@
 //! Pure. The rules of end-to-end encrypted rooms.
 
 use schema::ciphertext::{Ciphertext, PAYLOAD_BYTES_MAX};
+use schema::error::{Reason, RequestError};
 use schema::event::Message;
-use schema::refusal::Reason;
 use schema::{ErrorCode, EventBody, UserId};
 
 use super::state::State;
 use super::validate::{limit, require};
-use crate::error::Refused;
 
-const PLAINTEXT: Refused =
-    Refused { code: ErrorCode::Forbidden, reason: "this room is end-to-end encrypted; use a client that supports encryption" };
+fn plaintext_error() -> RequestError {
+    RequestError::new(ErrorCode::Forbidden, "this room is end-to-end encrypted; use a client that supports encryption")
+}
+
 const NOT_ENCRYPTED: &str = "this room is not end-to-end encrypted";
 
 /// Checks the content of a post or an edit; `None` is plaintext.
 ///
 /// Refusing ciphertext for an outdated recipient list makes the room's order decide exactly who can read each message.
-pub fn check(state: &State, encrypted: Option<&Ciphertext>) -> Result<(), Refused> {
+pub fn check(state: &State, encrypted: Option<&Ciphertext>) -> Result<(), RequestError> {
     let Some(Ciphertext { payload, recipients_at }) = encrypted else {
-        return if state.encrypted_since.is_some() { Err(PLAINTEXT) } else { Ok(()) };
+        return if state.encrypted_since.is_some() { Err(plaintext_error()) } else { Ok(()) };
     };
     require(state.encrypted_since.is_some(), NOT_ENCRYPTED)?;
     limit(payload.len(), PAYLOAD_BYTES_MAX, "field `encrypted.payload`: exceeds 48 KiB")?;
@@ -42,7 +43,7 @@ pub fn enable(state: &State, sender: UserId) -> EventBody {
     if state.encrypted_since.is_some() { EventBody::DevicesChanged { user: sender } } else { EventBody::EncryptionEnabled {} }
 }
 
-pub fn announce(state: &State, sender: UserId, user: UserId) -> Result<EventBody, Refused> {
+pub fn announce(state: &State, sender: UserId, user: UserId) -> Result<EventBody, RequestError> {
     require(state.encrypted_since.is_some(), NOT_ENCRYPTED)?;
     require(sender == user || sender == UserId::SYSTEM, "field `user`: must be your own id")?;
     Ok(EventBody::DevicesChanged { user })

@@ -1,12 +1,12 @@
 //! Pure. What the rules look up among a request's fetched facts. A missing fact is an error that names it.
 
 use schema::authz::Workspace;
+use schema::error::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::core::{Fact, Facts, Need};
 use super::rules::{Check, Verdict, refuse};
 use super::state::State;
-use crate::error::Refused;
 
 pub fn workspace(facts: &Facts, workspace: RoomId, user: UserId) -> Check<(Workspace, bool)> {
     let known = facts.iter().find_map(|fact| match fact {
@@ -26,7 +26,7 @@ pub fn require_accounts(facts: &Facts, users: &[UserId], reason: &'static str) -
         _ => None,
     }) {
         Some(true) => Ok(()),
-        Some(false) => refuse(Refused { code: ErrorCode::NotFound, reason }),
+        Some(false) => refuse(RequestError::new(ErrorCode::NotFound, reason)),
         None => Err(Verdict::Need(Need::Accounts { users: users.to_vec() })),
     }
 }
@@ -40,7 +40,7 @@ pub fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<Us
         _ => None,
     }) {
         Some(true) => Ok(()),
-        Some(false) => refuse(Refused { code: ErrorCode::NotFound, reason: "the user is not a member of the channel's workspace" }),
+        Some(false) => refuse(RequestError::new(ErrorCode::NotFound, "the user is not a member of the channel's workspace")),
         None => Err(Verdict::Need(Need::WorkspaceMembers { workspace, users })),
     }
 }

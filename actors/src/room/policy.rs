@@ -4,15 +4,11 @@
 
 use futures_util::future::BoxFuture;
 use schema::access::ViewerBudget;
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::{ErrorCode, Event};
 
 use super::state::State;
-use crate::error::Refused;
 use crate::restrictions::{Load, RestrictionSource};
-
-/// Stands for a [`Ruling::Deny`] in the core's outcome.
-pub(super) const DENIED: Refused = Refused { code: ErrorCode::Forbidden, reason: "refused by moderation" };
 
 pub trait Policy: Send + Sync {
     /// Runs in the room's actor, so it must not block. After [`Ruling::Allow`] the event is submitted, but may still fail to commit.
@@ -47,6 +43,6 @@ pub(super) struct ReviewContext<'a> {
     pub budget: &'a dyn Fn(u64) -> Result<Option<ViewerBudget>, Load>,
     /// The time since the room's activation, in microseconds.
     pub uptime_us: u64,
-    /// Attaches a denial to the responses of a request and of the retries that wait with it, or runs a future for the request.
-    pub apply: &'a mut dyn FnMut(Ruling, u64, &[u64]),
+    /// Runs the future of a [`Ruling::Wait`] for the request with this token.
+    pub spawn_load: &'a mut dyn FnMut(Load, u64),
 }

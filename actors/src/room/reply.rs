@@ -3,20 +3,18 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
+use schema::error::RequestError;
 use schema::peer;
 use schema::peer::trace::Step;
-use schema::refusal::RequestError;
-use schema::server::{Done, Refusal};
+use schema::server::Done;
 use schema::{Cmid, ConnectionId, ErrorCode, RoomId, ServerEvent, rest};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::delivery::subscribers::{AddressedResponse, Subscribers};
-use crate::error::Refused;
 use crate::limits::RETRY_MS;
 use crate::limits::admission::Permit;
 use crate::room::Outcome;
-use crate::room::policy::DENIED;
 use crate::telemetry::metrics::metrics;
 
 /// Where a response goes.
@@ -31,24 +29,15 @@ pub enum Destination {
 }
 
 impl Destination {
-    /// Responds at once. An [`AddressedResponse`] could not carry the error's reason.
-    pub(crate) fn reject(self, error: RequestError, subscribers: &Subscribers) {
-        match self {
-            Self::Connection { connection, id } => subscribers.send_error(connection, id, error),
-            Self::Node { node, token } => subscribers.send_error_to_node(node, token, &error),
-            Self::Caller(sender) => _ = sender.send(Err(error)),
-        }
-    }
-
     /// Returns the response for a connection or a node. A caller in this process gets it immediately instead.
-    pub(crate) fn address(self, result: Result<rest::Committed, Refusal>) -> Option<AddressedResponse> {
+    pub(crate) fn address(self, result: Result<rest::Committed, RequestError>) -> Option<AddressedResponse> {
         match self {
             Self::Connection { connection, id } => {
                 let event = match result {
                     Ok(rest::Committed { room, seq, ordinal, at, .. }) => {
                         ServerEvent::Ok(Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) })
                     }
-                    Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
+                    Err(error) => ServerEvent::Error(error.into_event(id)),
                 };
                 return Some(AddressedResponse::Connection(connection, event));
             }
@@ -56,13 +45,13 @@ impl Destination {
                 let outcome = match result {
                     Ok(committed) => peer::Outcome::Committed(committed),
                     // The entry node still holds the request and resends it.
-                    Err(refusal) if refusal.code == ErrorCode::Unavailable => peer::Outcome::Moved,
-                    Err(refusal) => peer::Outcome::Refused(refusal),
+                    Err(error) if error.code == ErrorCode::Unavailable => peer::Outcome::Moved,
+                    Err(error) => peer::Outcome::Refused(error.into_event(0)),
                 };
                 return Some(AddressedResponse::Node(node, token, outcome));
             }
             // The caller may have stopped waiting.
-            Self::Caller(sender) => _ = sender.send(result.map_err(RequestError::from)),
+            Self::Caller(sender) => _ = sender.send(result),
         }
         None
     }
@@ -80,21 +69,11 @@ pub struct Responder {
     /// Whether the request counts towards the backlog of this node's rooms.
     is_committing: bool,
     received_at: Instant,
-    denial: Option<Box<RequestError>>,
 }
 
 impl Responder {
     pub(crate) fn to(destination: Destination, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
-        Self {
-            destination: Some(destination),
-            room,
-            cmid,
-            subscribers,
-            permit: None,
-            is_committing: false,
-            received_at: Instant::now(),
-            denial: None,
-        }
+        Self { destination: Some(destination), room, cmid, subscribers, permit: None, is_committing: false, received_at: Instant::now() }
     }
     pub fn hold(&mut self, permit: Permit) {
         self.permit = Some(permit);
@@ -117,36 +96,23 @@ impl Responder {
     pub fn is_ordered_with_events(&self) -> bool {
         matches!(self.destination, Some(Destination::Connection { .. } | Destination::Node { .. }))
     }
-    /// Returns the response for a connection or a node. A caller in this process gets its response immediately instead, and so does a
-    /// request that a policy or a restriction denied.
+    /// Returns the response for a connection or a node. A caller in this process gets its response immediately instead.
     pub fn into_response(mut self, outcome: Outcome) -> Option<AddressedResponse> {
-        if self.is_denied(&outcome) {
-            let denial = self.denial.take()?;
-            self.reject(*denial);
-            return None;
-        }
         self.finish(match outcome {
             Outcome::Committed { seq, ordinal, at } => Ok(rest::Committed { room: self.room, cmid: self.cmid, seq, ordinal, at }),
-            Outcome::Refused(refused) => Err(refused.refusal(0)),
+            Outcome::Refused(error) => Err(error),
         })
     }
-    pub fn refuse(mut self, reason: impl Into<Refused>, retry_after_ms: Option<u32>) {
-        self.send_refusal(reason.into(), retry_after_ms);
+    pub fn refuse(mut self, error: impl Into<RequestError>, retry_after_ms: Option<u32>) {
+        self.send_error(error.into(), retry_after_ms);
     }
 
     /// Like [`Self::into_response`], for an outcome that a remote owner decided.
     pub fn relay(mut self, outcome: peer::Outcome) -> Option<AddressedResponse> {
         match outcome {
             peer::Outcome::Committed(committed) => self.finish(Ok(committed)),
-            peer::Outcome::Refused(refusal) => self.finish(Err(refusal)),
+            peer::Outcome::Refused(event) => self.finish(Err(event.into())),
             peer::Outcome::Moved => None,
-        }
-    }
-
-    /// Responds at once, with the error's reason.
-    pub(crate) fn reject(mut self, error: RequestError) {
-        if let Some(destination) = self.take_destination(Some(error.code)) {
-            destination.reject(error, &self.subscribers);
         }
     }
 
@@ -159,17 +125,8 @@ impl Responder {
         None
     }
 
-    /// Supplies the error to send if the outcome is a denial.
-    pub(super) fn explain(&mut self, denial: RequestError) {
-        self.denial = Some(Box::new(denial));
-    }
-
-    pub(super) fn is_denied(&self, outcome: &Outcome) -> bool {
-        self.denial.is_some() && *outcome == Outcome::Refused(DENIED)
-    }
-
-    fn send_refusal(&mut self, refused: Refused, retry_after_ms: Option<u32>) {
-        let response = self.finish(Err(Refusal { retry_after_ms, ..refused.refusal(0) }));
+    fn send_error(&mut self, error: RequestError, retry_after_ms: Option<u32>) {
+        let response = self.finish(Err(RequestError { retry_after_ms, ..error }));
         self.subscribers.respond(response.into_iter().collect());
     }
 
@@ -185,15 +142,15 @@ impl Responder {
         self.destination.take()
     }
 
-    fn finish(&mut self, result: Result<rest::Committed, Refusal>) -> Option<AddressedResponse> {
-        self.take_destination(result.as_ref().err().map(|refusal| refusal.code))?.address(result)
+    fn finish(&mut self, result: Result<rest::Committed, RequestError>) -> Option<AddressedResponse> {
+        self.take_destination(result.as_ref().err().map(|error| error.code))?.address(result)
     }
 }
 
 impl Drop for Responder {
     fn drop(&mut self) {
         if self.destination.is_some() {
-            self.send_refusal(ErrorCode::Unavailable.into(), Some(RETRY_MS));
+            self.send_error(ErrorCode::Unavailable.into(), Some(RETRY_MS));
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use schema::authz::{self, Action, Cause, Context, Denial, Denials, Principal, Restrictions, Workspace};
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::event::{Member, Message};
 use schema::level::Capability;
 use schema::record::EXPIRED_REASON;
-use schema::refusal::RequestError;
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
 use super::core::{Fact, Facts, Need, RoomRequest};
@@ -14,20 +14,19 @@ use super::lookups::{is_silent_message, message_author, require_accounts, requir
 use super::policy::Ruling;
 use super::state::State;
 use super::validate::{self, limit, require};
-use crate::error::Refused;
 use crate::restrictions::{RestrictionSource, Subject};
 
 /// Why a request cannot be admitted now.
 pub enum Verdict {
-    Refuse(Refused),
+    Refuse(RequestError),
     /// A fact must be fetched first.
     Need(Need),
     /// A restriction refuses it, or the restrictions must be loaded first.
     Review(Ruling),
 }
 
-impl From<Refused> for Verdict {
-    fn from(refused: Refused) -> Self {
+impl From<RequestError> for Verdict {
+    fn from(refused: RequestError) -> Self {
         Self::Refuse(refused)
     }
 }
@@ -37,7 +36,7 @@ pub type Check<T> = Result<T, Verdict>;
 /// The client claims a head above the room's: another room's head, or a forged one.
 pub const AFTER_EXCEEDS_HEAD: &str = "field `after`: exceeds the room's head";
 
-pub fn refuse<T>(reason: impl Into<Refused>) -> Check<T> {
+pub fn refuse<T>(reason: impl Into<RequestError>) -> Check<T> {
     Err(Verdict::Refuse(reason.into()))
 }
 
@@ -137,7 +136,7 @@ impl Evaluation<'_> {
                 self.require_system()?;
                 require(*through <= state.head && *ordinal <= state.ordinal, "the floor must not exceed the room's head")?;
                 if *through <= state.floor {
-                    return refuse(Refused { code: ErrorCode::OutOfOrder, reason: "the floor has risen; read it again" });
+                    return refuse(RequestError::new(ErrorCode::OutOfOrder, "the floor has risen; read it again"));
                 }
                 Ok(EventBody::HistoryDropped { after: state.floor, through: *through, ordinal: *ordinal })
             }
@@ -315,7 +314,7 @@ impl Evaluation<'_> {
             encryption::check(self.state, message.encrypted.as_deref())?;
         }
         if message.is_silent() && message.thread.is_some() {
-            return refuse(Refused::bad("field `silent`: not possible for a thread reply"));
+            return refuse(RequestError::bad_request("field `silent`: not possible for a thread reply"));
         }
         match message.origin {
             _ if message.text.is_empty() && message.is_custom_only() => {}
@@ -332,7 +331,7 @@ impl Evaluation<'_> {
         }
         if !message.attachments.is_empty() && message.origin.is_none() {
             if self.is_viewer() {
-                return refuse(Refused { code: ErrorCode::Forbidden, reason: "field `attachments`: only members can attach files" });
+                return refuse(RequestError::new(ErrorCode::Forbidden, "field `attachments`: only members can attach files"));
             }
             // The files may have been uploaded before the room's type denied that.
             self.allow(Action::Upload)?;
@@ -344,10 +343,10 @@ impl Evaluation<'_> {
     fn typed_text(&self, text: &str) -> Check<()> {
         validate::text(text)?;
         if mention::mentions_all(text) && !self.is_allowed(Action::MentionAll)? {
-            return refuse(Refused {
-                code: ErrorCode::Forbidden,
-                reason: "field `text`: your role does not allow @here or @channel in this room",
-            });
+            return refuse(RequestError::new(
+                ErrorCode::Forbidden,
+                "field `text`: your role does not allow @here or @channel in this room",
+            ));
         }
         Ok(())
     }
@@ -412,15 +411,12 @@ impl Evaluation<'_> {
             self.require(Action::ChangeSettings, Context { archived: false, ..self.context()? }, &[])?;
         }
         if settings.workspace != current.workspace {
-            return refuse(Refused {
-                code: ErrorCode::Forbidden,
-                reason: "field `settings.workspace`: must repeat the room's current value",
-            });
+            return refuse(RequestError::new(ErrorCode::Forbidden, "field `settings.workspace`: must repeat the room's current value"));
         }
         // The cascade only toggles `archived`. Any other difference is a user's concurrent change, which it must not overwrite.
         let is_cascade = self.user == UserId::SYSTEM && matches!(self.request.command, RoomCommand::Settings { .. });
         if is_cascade && *settings != (RoomSettings { archived: !current.archived, ..current.clone() }) {
-            return refuse(Refused { code: ErrorCode::OutOfOrder, reason: "the settings have changed; read them again" });
+            return refuse(RequestError::new(ErrorCode::OutOfOrder, "the settings have changed; read them again"));
         }
         validate::settings(self.kind()?, settings)?;
         Ok(EventBody::Settings(settings.clone()))

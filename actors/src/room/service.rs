@@ -7,12 +7,11 @@ use schema::{ErrorCode, RoomId};
 
 use crate::delivery::subscribers::Subscribers;
 use crate::env::NodeEnv;
-use crate::error::Refused;
 use crate::history::Reader;
 use crate::journal::SlotMessage;
 use crate::limits::admission::{Admission, QueueFull};
 use crate::limits::full_disk::{FullDisk, is_removal};
-use crate::limits::{OVERLOADED, RETRY_MS, RETRY_NODE_MS, is_sheddable, weight};
+use crate::limits::{RETRY_MS, RETRY_NODE_MS, is_sheddable, overloaded_error, weight};
 use crate::room::forward::Forwards;
 use crate::room::memory::RoomMemory;
 use crate::room::policy::Policy;
@@ -45,7 +44,7 @@ impl Rooms {
             && let Err(retry_ms) = self.subscribers.admit(room, is_reaction)
         {
             metrics().overload_refusals.increment(1);
-            responder.refuse(OVERLOADED, Some(retry_ms));
+            responder.refuse(overloaded_error(), Some(retry_ms));
             return None;
         }
         let slot = self.reader.slot(room);
@@ -88,9 +87,8 @@ impl Rooms {
     /// Sends requests to a room that this node owns.
     pub fn submit_local(&self, room: RoomId, mut requests: Vec<Request>) {
         if self.full_disk.is_paused() {
-            let code = ErrorCode::ReadOnly;
             for request in requests.extract_if(.., |request| !is_removal(&request.command)) {
-                request.responder.refuse(Refused { code, reason: code.sentence() }, None);
+                request.responder.refuse(ErrorCode::ReadOnly, None);
             }
             if requests.is_empty() {
                 return;

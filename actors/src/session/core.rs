@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use schema::client::Status;
 use schema::draft::Precondition;
+use schema::error::{ErrorEvent, RequestError};
 use schema::peer::SessionSnapshot;
-use schema::server::{Done, Draft, Notify, Read, ReadMark, Refusal};
+use schema::server::{Done, Draft, Notify, Read, ReadMark};
 use schema::{ConnectionId, ErrorCode, Role, RoomId, ServerEvent, UserId, limits};
 
 pub use super::connections::Attachment;
@@ -15,13 +16,14 @@ use super::presence::PresenceState;
 use super::replay::RecentMentions;
 pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{ReadChange, Rooms};
-use crate::error::Refused;
 
-pub const BEYOND_HEAD: Refused =
-    Refused { code: ErrorCode::BadRequest, reason: "fields `seq`, `ordinal`: must not exceed the room's head" };
+pub fn beyond_head_error() -> RequestError {
+    RequestError::new(ErrorCode::BadRequest, "fields `seq`, `ordinal`: must not exceed the room's head")
+}
 
-const DRAFT_CHANGED: Refused =
-    Refused { code: ErrorCode::IdConflict, reason: "field `replaces`: the draft has changed; merge it and retry" };
+fn draft_changed_error() -> RequestError {
+    RequestError::new(ErrorCode::IdConflict, "field `replaces`: the draft has changed; merge it and retry")
+}
 
 /// The state that a session starts with, from the store and the node.
 #[derive(Debug, Default)]
@@ -278,8 +280,8 @@ impl Core {
                 }
             }
             Input::MarkerBeyondHead { connection, id, room } => {
-                let reason = if self.rooms.has(room) { BEYOND_HEAD } else { ErrorCode::NotFound.into() };
-                effects.push(Effect::Send { connection, event: ServerEvent::Error(reason.refusal(id)) });
+                let reason = if self.rooms.has(room) { beyond_head_error() } else { ErrorCode::NotFound.into() };
+                effects.push(Effect::Send { connection, event: ServerEvent::Error(reason.into_event(id)) });
             }
             Input::Unread { connection, id, room, from } => self.handle_unread(connection, id, room, from, effects),
             Input::Draft { connection, id, room, text, precondition } => {
@@ -375,7 +377,7 @@ impl Core {
         {
             // The current draft comes first, because the connection may have missed its broadcast.
             effects.push(Effect::Send { connection, event: ServerEvent::Draft(Draft { room, text: current }) });
-            effects.push(Effect::Send { connection, event: ServerEvent::Error(DRAFT_CHANGED.refusal(id)) });
+            effects.push(Effect::Send { connection, event: ServerEvent::Error(draft_changed_error().into_event(id)) });
             return;
         }
         if text.len() > limits::TEXT_BYTES_MAX {
@@ -401,7 +403,7 @@ fn acknowledge(connection: ConnectionId, id: u32, effects: &mut Vec<Effect>) {
     effects.push(Effect::Send { connection, event: ServerEvent::Ok(done) });
 }
 fn refuse(connection: ConnectionId, id: u32, code: ErrorCode, effects: &mut Vec<Effect>) {
-    effects.push(Effect::Send { connection, event: ServerEvent::Error(Refusal::new(id, code)) });
+    effects.push(Effect::Send { connection, event: ServerEvent::Error(ErrorEvent::new(id, code)) });
 }
 
 #[cfg(test)]

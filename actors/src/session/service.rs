@@ -5,6 +5,7 @@ use std::sync::Arc;
 use schema::draft::Precondition;
 use schema::peer::{PeerMessage, ReadMarker, SessionRoom, UserChange};
 use schema::{ClientEvent, ConnectionId, ErrorCode, Event, RoomId, UserId};
+use store::code_of;
 use tokio::sync::oneshot;
 
 use crate::confirmations::Confirmations;
@@ -12,7 +13,6 @@ use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::subscribers::Subscribers;
 use crate::env::NodeEnv;
-use crate::error::code_of;
 use crate::history::{Confirmation, Reader};
 use crate::journal::{SlotMessage, Tails, for_each_change};
 use crate::routing::directory::{Directory, SendOutcome};

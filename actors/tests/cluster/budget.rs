@@ -2,7 +2,7 @@
 
 use schema::access::{RoomAccess, ViewerBudget, ViewerPolicy, ViewerSettings};
 use schema::client::RoomCommand;
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::{ErrorCode, RoomId};
 
 use crate::support::{TestCluster, TestNode, header, post, user};
@@ -27,7 +27,7 @@ async fn the_budget_refuses_only_new_messages_of_viewers_also_after_a_failover()
         let target = node.execute(viewer, first, post("first")).await.unwrap().seq;
         for command in [post("second"), RoomCommand::Edit { target, text: "edited".into() }] {
             let refusal = node.submit(viewer, header(room, 0), command).await.unwrap().unwrap_err();
-            assert_eq!(Reason::of(refusal.code, &refusal.message), Some(Reason::OverBudget));
+            assert_eq!(refusal.reason, Some(Reason::OverBudget));
             assert!(refusal.retry_after_ms.is_some_and(|ms| ms > 0));
         }
         assert_eq!(node.execute(viewer, first, post("first")).await.unwrap().seq, target, "a retry is acknowledged");

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use schema::client::{ClientEvent, RoomCommand, Typing};
+use schema::error::RequestError;
 use schema::peer::PeerMessage;
-use schema::refusal::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 use store::sim::Fault;
 

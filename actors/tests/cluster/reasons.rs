@@ -6,7 +6,7 @@ use actors::room::policy::{Candidate, Policy, Ruling};
 use actors::worker_queue::WorkerCommand;
 use actors::{Destination, Submission};
 use schema::ServerEvent;
-use schema::refusal::{Reason, RequestError};
+use schema::error::{Reason, RequestError};
 use schema::wire::Format;
 
 use crate::support::{TestCluster, connection_id, header, post};

@@ -240,7 +240,7 @@ fn last_owner_cannot_leave_or_step_down_while_members_remain() {
 }
 
 /// Returns the rejection message for a command by the room's owner or creator.
-fn rejection_message(kind: RoomKind, room: RoomId, command: RoomCommand) -> &'static str {
+fn rejection_message(kind: RoomKind, room: RoomId, command: RoomCommand) -> String {
     let state = if let RoomCommand::Create { .. } = command { State::default() } else { state(kind, Some(Role::Owner), false) };
     let after = state.head;
     let mut core = Core::new(room, state);
@@ -253,7 +253,7 @@ fn rejection_message(kind: RoomKind, room: RoomId, command: RoomCommand) -> &'st
         core.handle(Input::Fetched { token, fact }, 10, &mut effects);
     }
     match effects.first() {
-        Some(Effect::Respond { outcome: Outcome::Refused(refused), .. }) => refused.reason,
+        Some(Effect::Respond { outcome: Outcome::Refused(refused), .. }) => refused.message.clone(),
         other => panic!("{other:?}"),
     }
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::peer::RoomRpc;
-use schema::server::Refusal;
 
 use crate::support::{TestCluster, user};
 
@@ -19,7 +19,7 @@ async fn a_request_waits_for_the_handlers_of_a_starting_owner() {
     owner.set_rpc_handlers_pending(true);
     let finish_starting = async {
         tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
-        owner.set_rpc_handler("echo", Box::new(|rpc: RoomRpc| async move { Ok::<String, Refusal>(rpc.data) }.boxed()));
+        owner.set_rpc_handler("echo", Box::new(|rpc: RoomRpc| async move { Ok::<String, RequestError>(rpc.data) }.boxed()));
         owner.set_rpc_handlers_pending(false);
     };
     let (response, ()) = tokio::join!(sender.rpc(request("echo")), finish_starting);

@@ -152,7 +152,7 @@ impl Room {
                 // Every simulated user has an account.
                 Need::Accounts { users } => Ok(Fact::Accounts { users, known: true }),
                 Need::Search { upto, .. } if recent_only => Ok(Fact::Searched { upto, found: None, prev_found: true }),
-                need => facts::fetch_fact(&reader, &store, room, need).await.map_err(actors::error::code_of),
+                need => facts::fetch_fact(&reader, &store, room, need).await.map_err(store::code_of),
             };
             TaskResult::FactFetched { slot, room, incarnation, token, fact }
         })

@@ -10,8 +10,9 @@ use actors::{ClusterContext, Config, ConnectRequest, Destination, Node, Submissi
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
 use schema::client::{ClientEvent, Read, RequestHeader, Resume, RoomCommand};
+use schema::error::RequestError;
 use schema::record::User;
-use schema::server::{Ready, Refusal};
+use schema::server::Ready;
 use schema::{DeviceId, ErrorCode, Event, LoginId, RoomId, RoomKind, RoomSettings, ServerEvent, UserId, rest};
 use store::sim::SimStore;
 use store::{Expect, Journal, RecordsExt};
@@ -131,7 +132,7 @@ impl TestNode {
         user: UserId,
         header: RequestHeader,
         command: RoomCommand,
-    ) -> oneshot::Receiver<Result<rest::Committed, schema::refusal::RequestError>> {
+    ) -> oneshot::Receiver<Result<rest::Committed, schema::error::RequestError>> {
         let (reply, response) = oneshot::channel();
         self.node.submit([Submission { user, header, command, destination: Destination::Caller(reply) }]);
         response
@@ -153,7 +154,7 @@ impl TestNode {
         room
     }
 
-    pub async fn connect(&self, user: UserId, connection: u32, resume: Vec<Resume>) -> Result<(), Refusal> {
+    pub async fn connect(&self, user: UserId, connection: u32, resume: Vec<Resume>) -> Result<(), RequestError> {
         let request =
             ConnectRequest { user, device: DeviceId::default(), login: LoginId::default(), connection: connection_id(connection), resume };
         self.node.attach(request).await

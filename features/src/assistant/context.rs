@@ -3,13 +3,13 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::record::User;
 use schema::rest::CurrentMessage;
 use schema::{Event, EventBody, RoomId, UserId, mention};
 
 use super::prompt::{Context, Line};
 use super::{Assistant, keywords};
-use crate::Error;
 use crate::platform::{current, rows};
 use crate::tenants::Tenants;
 use crate::threads::Threads;
@@ -33,7 +33,7 @@ impl Assistant {
         quoted: Option<u64>,
         head: u64,
         instructions: &str,
-    ) -> Result<Context, Error> {
+    ) -> Result<Context, RequestError> {
         let (history, sources) = tokio::try_join!(self.conversation(question, head), self.sources(question, quoted))?;
         let names = self.names(&[history.as_slice(), sources.as_slice(), std::slice::from_ref(question)]).await?;
         let turn = |message: &CurrentMessage| {
@@ -54,7 +54,7 @@ impl Assistant {
     }
 
     /// What precedes the question in its thread or the main timeline, and the answers that were posted while it waited.
-    async fn conversation(&self, question: &CurrentMessage, head: u64) -> Result<Vec<CurrentMessage>, Error> {
+    async fn conversation(&self, question: &CurrentMessage, head: u64) -> Result<Vec<CurrentMessage>, RequestError> {
         let from = question.seq.saturating_sub(RECENT_EVENTS).max(1);
         let mut messages = match question.thread {
             Some(thread) => self.thread_messages(question.room, thread.root, head).await?.0,
@@ -71,7 +71,7 @@ impl Assistant {
     }
 
     /// The quoted message and the best search results. The assistant's own answers and questions to it are no evidence.
-    async fn sources(&self, question: &CurrentMessage, quoted: Option<u64>) -> Result<Vec<CurrentMessage>, Error> {
+    async fn sources(&self, question: &CurrentMessage, quoted: Option<u64>) -> Result<Vec<CurrentMessage>, RequestError> {
         let terms = keywords::terms(&question.text);
         let mut ranked = keywords::rank(&self.search.matches_per_term(question.room, &terms, question.seq).await?);
         ranked.retain(|(seq, _)| Some(*seq) != quoted);
@@ -92,21 +92,21 @@ impl Assistant {
     }
 
     /// Empty if the assistant may not read the room.
-    pub(super) async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<Vec<CurrentMessage>, Error> {
+    pub(super) async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<Vec<CurrentMessage>, RequestError> {
         let Some(room) = self.host.try_room_for(UserId::ASSISTANT, room).await? else { return Ok(Vec::new()) };
         let (events, marks) = room.messages_at(seqs).await?;
         Ok(current_messages(events.iter().chain(&marks).collect()))
     }
 
     /// It reads up to the head, so it sees every edit and deletion.
-    pub(super) async fn messages_since(&self, room: RoomId, from: u64, head: u64) -> Result<Vec<CurrentMessage>, Error> {
+    pub(super) async fn messages_since(&self, room: RoomId, from: u64, head: u64) -> Result<Vec<CurrentMessage>, RequestError> {
         let Some(room) = self.host.try_room_for(UserId::ASSISTANT, room).await? else { return Ok(Vec::new()) };
         let events = room.events(from, head).await?;
         Ok(current_messages(events.iter().map(Arc::as_ref).collect()))
     }
 
     /// The root and the latest replies, and whether there are older replies. The thread index lags, so recent events complete it.
-    pub(super) async fn thread_messages(&self, room: RoomId, root: u64, head: u64) -> Result<(Vec<CurrentMessage>, bool), Error> {
+    pub(super) async fn thread_messages(&self, room: RoomId, root: u64, head: u64) -> Result<(Vec<CurrentMessage>, bool), RequestError> {
         let (mut messages, has_more) = match Threads::new(self.host.clone()).page(UserId::ASSISTANT, room, root, None, THREAD_REPLIES).await
         {
             Ok(page) => (current_messages(page.events.iter().chain(&page.marks).collect()), page.cursor.is_some()),
@@ -120,7 +120,7 @@ impl Assistant {
     }
 
     /// The names of the authors and the mentioned users. The messages must be of one room.
-    pub(super) async fn names(&self, groups: &[&[CurrentMessage]]) -> Result<Names, Error> {
+    pub(super) async fn names(&self, groups: &[&[CurrentMessage]]) -> Result<Names, RequestError> {
         let mut users = BTreeSet::new();
         let mut mentioned = BTreeSet::new();
         let mut room = RoomId::default();

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::rest::AssistantOutcome as Outcome;
 use sha2::{Digest, Sha256};
 use store::ephemeral::Budget;
@@ -12,7 +13,6 @@ use tokio::time::{sleep, timeout};
 use super::Assistant;
 use super::live::LiveAnswer;
 use super::prompt::{Context, Prompt};
-use crate::Error;
 
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The prompt is halved each time the endpoint finds it too long.
@@ -27,7 +27,7 @@ pub struct Generated {
 
 impl Assistant {
     /// Counts a request, and returns whether the user's rate limit allows it.
-    pub(super) async fn admit(&self, user: UserId) -> Result<bool, Error> {
+    pub(super) async fn admit(&self, user: UserId) -> Result<bool, RequestError> {
         let burst = self.settings.requests_per_hour;
         let budget = Budget { name: "assistant requests", burst, interval_ms: HOUR_MS / u64::from(burst) };
         Ok(self.ephemeral.count(budget, Sha256::digest(user).into()).await?.is_ok())

@@ -25,6 +25,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::rest::{AssistantAnswer, AssistantInfo};
 use store::Ephemeral;
 
@@ -37,7 +38,7 @@ use crate::platform::fault::Fault;
 use crate::platform::shares::FairSemaphore;
 use crate::search::Search;
 use crate::streams::live::LiveSet;
-use crate::{Error, Host, feed};
+use crate::{Host, feed};
 
 /// Rooms that can wait for a model request on one node. Further rooms wait in the feed.
 const WAITING_ROOMS: usize = 60;
@@ -119,13 +120,13 @@ impl Assistant {
         feed::run(self.host.clone(), questions::Questions(self), limits).await;
     }
 
-    pub async fn info(&self) -> Result<AssistantInfo, Error> {
+    pub async fn info(&self) -> Result<AssistantInfo, RequestError> {
         let exists = self.host.is_bot(UserId::ASSISTANT).await?;
         let available = exists && !self.is_disabled().await?;
         Ok(AssistantInfo { available, user: UserId::ASSISTANT, model: self.model.name.clone() })
     }
 
-    async fn is_disabled(&self) -> Result<bool, Error> {
+    async fn is_disabled(&self) -> Result<bool, RequestError> {
         Ok(self.host.is_disabled(UserId::ASSISTANT).await?)
     }
 }

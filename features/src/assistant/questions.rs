@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::rest::{AssistantOutcome as Outcome, AssistantState};
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, UserId};
@@ -17,7 +18,7 @@ use super::prompt::Context;
 use super::rooms::is_private_chat;
 use super::{Assistant, telemetry};
 use crate::feed::Consumer;
-use crate::{Error, Rejected, bots, derive_cmid, now_ms};
+use crate::{bots, derive_cmid, now_ms};
 
 /// Older questions stay unanswered, for example those from a time when the assistant was not configured.
 const QUESTION_AGE_MAX_MS: u64 = 24 * 3_600_000;
@@ -92,7 +93,7 @@ impl Assistant {
     }
 
     /// `None` if the question gets no answer, or has one already.
-    async fn prepare(&self, event: &Event, quoted: Option<u64>, cmid: Cmid) -> Result<Option<Context>, Error> {
+    async fn prepare(&self, event: &Event, quoted: Option<u64>, cmid: Cmid) -> Result<Option<Context>, RequestError> {
         if now_ms() > event.at + QUESTION_AGE_MAX_MS {
             return Ok(None);
         }
@@ -100,8 +101,8 @@ impl Assistant {
         let (status, mut question, is_bot, is_answered) = tokio::try_join!(
             self.status(event.room),
             self.messages_at(event.room, &seqs),
-            async { bots::is_bot(self.host.records(), event.user).await.map_err(Error::from) },
-            async { self.host.has_committed(UserId::ASSISTANT, event.room, cmid).await.map_err(Error::from) },
+            async { bots::is_bot(self.host.records(), event.user).await.map_err(RequestError::from) },
+            async { self.host.has_committed(UserId::ASSISTANT, event.room, cmid).await.map_err(RequestError::from) },
         )?;
         let is_on = status.state == AssistantState::On && status.settings.enabled_at < Some(event.seq);
         let Some(question) = question.pop().filter(|_| is_on && !is_bot && !is_answered) else { return Ok(None) };
@@ -136,7 +137,7 @@ impl Assistant {
         for _ in 0..POST_ATTEMPTS {
             match self.host.submit(UserId::ASSISTANT, room, cmid, RoomCommand::post(message.clone())).await {
                 Ok(_) => return Ok(None),
-                Err(Rejected(refusal)) if !is_temporary(refusal.code) => return Ok(Some(refusal.code)),
+                Err(refusal) if !is_temporary(refusal.code) => return Ok(Some(refusal.code)),
                 Err(_) => tokio::time::sleep(POST_RETRY).await,
             }
         }

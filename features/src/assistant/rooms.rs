@@ -2,6 +2,7 @@
 
 use schema::authz::Action;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::{AssistantRoom, Authorship, Extended};
 use schema::rest::{AssistantState, RoomAssistant, UpdateRoomAssistant};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
@@ -12,7 +13,7 @@ use super::Assistant;
 use crate::integrations::validate;
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
-use crate::{Error, Host, derive_cmid};
+use crate::{Host, derive_cmid};
 
 const INSTRUCTIONS_CHARS_MAX: usize = 4_000;
 const CHANGED_SIGNAL: &str = "assistant.settings";
@@ -25,13 +26,13 @@ pub(super) struct Status {
 }
 
 impl Status {
-    pub fn require_supported(&self) -> Result<(), Error> {
+    pub fn require_supported(&self) -> Result<(), RequestError> {
         let detail = match self.state {
             AssistantState::On | AssistantState::Off => return Ok(()),
             AssistantState::Encrypted => "the assistant is unavailable in end-to-end encrypted rooms",
             AssistantState::Unsupported => "the assistant works only in channels, groups and direct messages to it",
         };
-        Err(Error::new(ErrorCode::Forbidden, detail))
+        Err(RequestError::new(ErrorCode::Forbidden, detail))
     }
 }
 
@@ -41,7 +42,7 @@ pub(super) fn is_private_chat(room: RoomId, user: UserId) -> bool {
 }
 
 impl Assistant {
-    pub async fn room_settings(&self, user: UserId, room: RoomId) -> Result<RoomAssistant, Error> {
+    pub async fn room_settings(&self, user: UserId, room: RoomId) -> Result<RoomAssistant, RequestError> {
         let can_manage = self.authorize_manager(user, room).await.is_ok();
         if !can_manage {
             self.host.authorize(user, room, Action::Read).await?;
@@ -50,7 +51,7 @@ impl Assistant {
         Ok(RoomAssistant { state: status.state, instructions: status.settings.instructions, can_manage })
     }
 
-    pub async fn update_room(&self, user: UserId, room: RoomId, update: UpdateRoomAssistant) -> Result<RoomAssistant, Error> {
+    pub async fn update_room(&self, user: UserId, room: RoomId, update: UpdateRoomAssistant) -> Result<RoomAssistant, RequestError> {
         self.authorize_manager(user, room).await?;
         let status = self.status(room).await?;
         status.require_supported()?;
@@ -76,11 +77,11 @@ impl Assistant {
         self.room_settings(user, room).await
     }
 
-    pub(super) async fn authorize_manager(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    pub(super) async fn authorize_manager(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         self.host.permit(user, room, Action::ManageAssistant).await
     }
 
-    pub(super) async fn status(&self, room: RoomId) -> Result<Status, Error> {
+    pub(super) async fn status(&self, room: RoomId) -> Result<Status, RequestError> {
         let (settings, is_member, is_disabled) = tokio::try_join!(self.stored_settings(room), self.is_member(room), self.is_disabled())?;
         let Some(view) = self.host.room(room).await? else {
             return Ok(Status { state: AssistantState::Unsupported, settings, head: 0, workspace: None });
@@ -95,18 +96,18 @@ impl Assistant {
         Ok(Status { state, settings, head: view.head, workspace: view.settings.workspace })
     }
 
-    pub(super) async fn stored_settings(&self, room: RoomId) -> Result<AssistantRoom, Error> {
+    pub(super) async fn stored_settings(&self, room: RoomId) -> Result<AssistantRoom, RequestError> {
         Ok(rows::get::<AssistantRoom>(&self.host, AssistantRoom::key_of(room)).await?.unwrap_or_default())
     }
 
-    pub(super) async fn is_member(&self, room: RoomId) -> Result<bool, Error> {
+    pub(super) async fn is_member(&self, room: RoomId) -> Result<bool, RequestError> {
         Ok(self.host.role(room, UserId::ASSISTANT).await?.is_some())
     }
 
     /// Returns the seq of the invitation. A channel's moderator need not be allowed to add users to its workspace.
-    async fn join(&self, user: UserId, room: RoomId, workspace: Option<RoomId>) -> Result<u64, Error> {
+    async fn join(&self, user: UserId, room: RoomId, workspace: Option<RoomId>) -> Result<u64, RequestError> {
         if self.is_disabled().await? {
-            return Err(Error::new(ErrorCode::Forbidden, "an administrator has disabled the assistant's account"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "an administrator has disabled the assistant's account"));
         }
         if let Some(workspace) = workspace
             && !self.is_member(workspace).await?
@@ -118,7 +119,7 @@ impl Assistant {
         self.submit(user, room, RoomCommand::Invite { user: UserId::ASSISTANT }).await
     }
 
-    async fn leave(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    async fn leave(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         validate::require(!room.is_direct(), "field `enabled`: the assistant is always on in direct messages to it")?;
         if self.is_member(room).await? {
             self.submit(user, room, RoomCommand::Kick { user: UserId::ASSISTANT }).await?;
@@ -126,12 +127,12 @@ impl Assistant {
         Ok(())
     }
 
-    async fn submit(&self, user: UserId, room: RoomId, command: RoomCommand) -> Result<u64, Error> {
+    async fn submit(&self, user: UserId, room: RoomId, command: RoomCommand) -> Result<u64, RequestError> {
         Ok(self.host.submit_new(user, room, command).await?.seq)
     }
 
     /// Any removal turns the assistant off, so that an ordinary member cannot turn it on again by inviting it.
-    pub(super) async fn handle_removal(&self, room: RoomId, seq: u64) -> Result<(), Error> {
+    pub(super) async fn handle_removal(&self, room: RoomId, seq: u64) -> Result<(), RequestError> {
         rows::edit(&self.host, empty(room), |row| row.record.enabled_at = row.record.enabled_at.filter(|at| *at > seq)).await?;
         self.host.signal_room(room, CHANGED_SIGNAL, "");
         Ok(())

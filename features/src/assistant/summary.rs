@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::rest::{
     AssistantAnswer, AssistantOutcome, AssistantState, CurrentMessage, SlashCommand, StartSummary, SummaryCoverage, SummaryScope,
 };
@@ -13,7 +14,6 @@ use schema::{ErrorCode, RoomId, UserId};
 use super::live::{Registration, Subject};
 use super::prompt::Context;
 use super::{Assistant, telemetry};
-use crate::Error;
 use crate::commands::{BuiltIn, Invocation, Reply};
 use crate::integrations::validate;
 
@@ -30,16 +30,16 @@ impl Assistant {
         user: UserId,
         room: RoomId,
         request: StartSummary,
-    ) -> Result<AssistantAnswer, Error> {
+    ) -> Result<AssistantAnswer, RequestError> {
         self.host.permit(user, room, Action::UseAssistant).await?;
         let status = self.status(room).await?;
         status.require_supported()?;
         if status.state != AssistantState::On {
-            return Err(Error::new(ErrorCode::Forbidden, "the assistant is off in this room; a moderator can turn it on"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "the assistant is off in this room; a moderator can turn it on"));
         }
         if !self.admit(user).await? {
             telemetry::requests(AssistantOutcome::RateLimited).increment(1);
-            return Err(Error::new(ErrorCode::RateLimited, "you have reached your hourly limit for the assistant; try again later"));
+            return Err(RequestError::new(ErrorCode::RateLimited, "you have reached your hourly limit for the assistant; try again later"));
         }
         let (messages, scope, partial) = self.select_messages(user, room, &request, status.head).await?;
         validate::require(!messages.is_empty(), "there are no messages to summarize")?;
@@ -68,7 +68,7 @@ impl Assistant {
         room: RoomId,
         request: &StartSummary,
         head: u64,
-    ) -> Result<(Vec<CurrentMessage>, SummaryScope, bool), Error> {
+    ) -> Result<(Vec<CurrentMessage>, SummaryScope, bool), RequestError> {
         if let Some(root) = request.thread {
             validate::require((1..=head).contains(&root), "field `thread`: no such message")?;
             let (messages, partial) = self.thread_messages(room, root, head).await?;
@@ -104,7 +104,7 @@ impl BuiltIn for Summarize {
         SlashCommand { name: "summarize".into(), description, usage: String::new() }
     }
 
-    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, Error>> {
+    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, RequestError>> {
         let from = invocation.text.split_whitespace().find_map(|word| word.strip_prefix("from:")?.parse::<u64>().ok());
         let request = StartSummary { thread: invocation.thread.map(|thread| thread.root), from };
         let user = invocation.user;
@@ -113,7 +113,7 @@ impl BuiltIn for Summarize {
             match self.0.summarize(user, room, request).await {
                 Ok(_) => Ok(Reply::None),
                 Err(error) if matches!(error.code, ErrorCode::Forbidden | ErrorCode::BadRequest | ErrorCode::RateLimited) => {
-                    Ok(Reply::Private(format!("Cannot summarize: {}.", error.detail)))
+                    Ok(Reply::Private(format!("Cannot summarize: {}.", error.message)))
                 }
                 Err(error) => Err(error),
             }

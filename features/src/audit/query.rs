@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::try_join_all;
+use schema::error::RequestError;
 use schema::rest::{AuditActor, AuditEntries, AuditEntry};
 use schema::{ErrorCode, RoomId};
 
 use super::reader::ShardReader;
 use super::{Audit, DAY_MS};
-use crate::Error;
 use crate::platform::shard::Shard;
 
 /// Bounds the work of a filter that matches little.
@@ -50,9 +50,10 @@ impl Query {
 
 impl Audit {
     /// Leaves `names` empty, because they depend on who asks.
-    pub async fn list(&self, scope: RoomId, query: Query) -> Result<AuditEntries, Error> {
-        let end =
-            query.days_end().ok_or_else(|| Error::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page"))?;
+    pub async fn list(&self, scope: RoomId, query: Query) -> Result<AuditEntries, RequestError> {
+        let end = query
+            .days_end()
+            .ok_or_else(|| RequestError::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page"))?;
         let records = self.host.records();
         let reads: Vec<_> =
             Shard::all(scope).into_iter().map(|shard| ShardReader::open(records, shard, end.clone(), query.cursor.clone())).collect();

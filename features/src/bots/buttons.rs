@@ -2,13 +2,14 @@
 
 use schema::authz::Action;
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::rest::ButtonClick;
 use schema::{Cmid, ErrorCode, EventBody, RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::Bots;
 use crate::webhooks::Notices;
-use crate::{Error, derive_cmid, now_ms};
+use crate::{derive_cmid, now_ms};
 
 /// The key of the buttons in a message's `custom`.
 const BUTTONS: &str = "hubbub:buttons";
@@ -16,17 +17,17 @@ const SIGNAL: &str = "button.clicked";
 
 impl Bots {
     /// `request` is the same for each retry. Errors: `NotFound` unless the message has the button now.
-    pub async fn click(&self, user: UserId, room: RoomId, seq: u64, button: String, request: Cmid) -> Result<ButtonClick, Error> {
+    pub async fn click(&self, user: UserId, room: RoomId, seq: u64, button: String, request: Cmid) -> Result<ButtonClick, RequestError> {
         let host = &self.registry.host;
         host.permit(user, room, Action::ClickButton).await?;
         host.read_barrier(room).await?;
         let (messages, marks) = host.room_for(user, room).await?.messages_at(&[seq]).await?;
-        let event = messages.first().ok_or_else(|| Error::new(ErrorCode::NotFound, "no message has this seq"))?;
+        let event = messages.first().ok_or_else(|| RequestError::new(ErrorCode::NotFound, "no message has this seq"))?;
         let custom = event_custom(messages.iter().chain(&marks));
         // Otherwise a user could post a button and click it, and an application could take it for one of its own.
         let is_trusted = event.user == UserId::SYSTEM || self.registry.is_bot(event.user);
         if !is_trusted || !custom.is_some_and(|custom| has_button(custom, &button)) {
-            return Err(Error::new(ErrorCode::NotFound, "field `button`: the message has no such button"));
+            return Err(RequestError::new(ErrorCode::NotFound, "field `button`: the message has no such button"));
         }
         let id = derive_cmid(&[b"click", request.as_bytes(), &seq.to_be_bytes(), button.as_bytes()]);
         let click = ButtonClick { id, room, seq, author: event.user, button, user, at: now_ms() };

@@ -2,6 +2,7 @@
 
 use schema::authz::Action;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::IncomingWebhookRecord;
 use schema::rest::{CreateIncomingWebhook, CreatedIncomingWebhook, IncomingWebhook};
 use schema::{ErrorCode, IntegrationId, Role, RoomId, RoomKind, UserId};
@@ -11,24 +12,29 @@ use uuid::Uuid;
 use super::Bots;
 use crate::integrations::{secret, validate};
 use crate::platform::rows;
-use crate::{Error, derive_cmid, now_ms};
+use crate::{derive_cmid, now_ms};
 
 const WEBHOOKS_MAX: usize = 5_000;
 
 impl Bots {
-    pub async fn incoming_webhooks(&self) -> Result<Vec<IncomingWebhook>, Error> {
+    pub async fn incoming_webhooks(&self) -> Result<Vec<IncomingWebhook>, RequestError> {
         let mut records = rows::list::<IncomingWebhookRecord>(&self.registry.host, IncomingWebhookRecord::partition()).await?;
         records.sort_by_key(|record| record.webhook.created_at);
         Ok(records.into_iter().map(|record| record.webhook).collect())
     }
 
     /// If the bot is not in the room, `inviter` adds it with their own permissions.
-    pub async fn create_incoming(&self, request: CreateIncomingWebhook, inviter: Option<UserId>) -> Result<CreatedIncomingWebhook, Error> {
+    pub async fn create_incoming(
+        &self,
+        request: CreateIncomingWebhook,
+        inviter: Option<UserId>,
+    ) -> Result<CreatedIncomingWebhook, RequestError> {
         let CreateIncomingWebhook { bot, room } = request;
         self.require(bot).await?;
         validate::capacity("incoming webhooks", self.incoming_webhooks().await?.len(), WEBHOOKS_MAX)?;
         if self.registry.host.role(room, bot).await?.is_none() {
-            let denied = || Error::new(ErrorCode::Forbidden, "the bot is not in this room, and adding it requires the `rooms` scope");
+            let denied =
+                || RequestError::new(ErrorCode::Forbidden, "the bot is not in this room, and adding it requires the `rooms` scope");
             self.invite(inviter.ok_or_else(denied)?, bot, room).await?;
         }
         let secret = secret::bearer("hbw_")?;
@@ -38,18 +44,18 @@ impl Bots {
         Ok(CreatedIncomingWebhook { webhook: record.webhook, path: format!("/v1/hooks/{secret}") })
     }
 
-    pub async fn delete_incoming(&self, id: IntegrationId) -> Result<(), Error> {
+    pub async fn delete_incoming(&self, id: IntegrationId) -> Result<(), RequestError> {
         rows::delete(&self.registry.host, IncomingWebhookRecord::key_of(&id)).await
     }
 
-    pub async fn verify_incoming(&self, secret: &str) -> Result<IncomingWebhook, Error> {
+    pub async fn verify_incoming(&self, secret: &str) -> Result<IncomingWebhook, RequestError> {
         let (id, hash) = secret::identify(secret);
         let record = rows::get::<IncomingWebhookRecord>(&self.registry.host, IncomingWebhookRecord::key_of(&id)).await?;
         let webhook = record.filter(|record| record.hash == hash).map(|record| record.webhook);
-        webhook.ok_or_else(|| Error::new(ErrorCode::NotFound, "this webhook URL is wrong or was deleted"))
+        webhook.ok_or_else(|| RequestError::new(ErrorCode::NotFound, "this webhook URL is wrong or was deleted"))
     }
 
-    async fn invite(&self, inviter: UserId, bot: UserId, room: RoomId) -> Result<(), Error> {
+    async fn invite(&self, inviter: UserId, bot: UserId, room: RoomId) -> Result<(), RequestError> {
         let host = &self.registry.host;
         let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
         host.permit(inviter, room, Action::Invite { role: Role::Member }).await?;

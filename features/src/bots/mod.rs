@@ -7,12 +7,12 @@ mod rendered;
 pub mod slack;
 
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::{BotRecord, CommandRecord, IncomingWebhookRecord, Record};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use serde_json::Value;
 use store::{Expect, Records, RecordsExt};
 
-use crate::Error;
 use crate::integrations::{Registry, validate};
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
@@ -42,25 +42,29 @@ impl Bots {
         self.registry.is_bot(user)
     }
 
-    pub fn check_capacity(&self) -> Result<(), Error> {
+    pub fn check_capacity(&self) -> Result<(), RequestError> {
         validate::capacity("bots", self.registry.current().bots.len(), BOTS_MAX)
     }
 
     /// Errors: `NotFound` unless the account is a bot; `Forbidden` for the assistant, which only the server controls.
-    pub async fn require(&self, user: UserId) -> Result<(), Error> {
+    pub async fn require(&self, user: UserId) -> Result<(), RequestError> {
         if user == UserId::ASSISTANT {
-            return Err(Error::new(ErrorCode::Forbidden, "the assistant is managed through the server configuration"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "the assistant is managed through the server configuration"));
         }
-        if is_bot(self.registry.host.records(), user).await? { Ok(()) } else { Err(Error::new(ErrorCode::NotFound, "no bot has this id")) }
+        if is_bot(self.registry.host.records(), user).await? {
+            Ok(())
+        } else {
+            Err(RequestError::new(ErrorCode::NotFound, "no bot has this id"))
+        }
     }
 
-    pub async fn register(&self, user: UserId) -> Result<(), Error> {
+    pub async fn register(&self, user: UserId) -> Result<(), RequestError> {
         self.registry.host.records().store(&BotRecord { user }, Expect::Absent).await?;
         self.registry.publish().await
     }
 
     /// Removes the bot from its rooms, and hands over those that it owns. The members of a direct room never change.
-    pub async fn leave_rooms(&self, bot: UserId) -> Result<(), Error> {
+    pub async fn leave_rooms(&self, bot: UserId) -> Result<(), RequestError> {
         let host = &self.registry.host;
         let mut rooms = Vec::new();
         for room in host.all_rooms_of(bot).await? {
@@ -82,7 +86,7 @@ impl Bots {
     }
 
     /// Also deletes the bot's incoming webhooks and commands.
-    pub async fn unregister(&self, user: UserId) -> Result<(), Error> {
+    pub async fn unregister(&self, user: UserId) -> Result<(), RequestError> {
         let host = &self.registry.host;
         for webhook in self.incoming_webhooks().await? {
             if webhook.bot == user {

@@ -1,18 +1,18 @@
 //! Converts the payload of a Slack incoming webhook to Markdown.
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 use serde_json::Value;
 
-use crate::Error;
 use crate::platform::text;
 use crate::transfer::read::blocks::Converter;
 use crate::transfer::read::markup;
 
 /// Accepts JSON under any content type, or a form with the JSON in `payload`. Unknown fields are ignored.
-pub fn message_text(body: &[u8]) -> Result<String, Error> {
+pub fn message_text(body: &[u8]) -> Result<String, RequestError> {
     let invalid = |problem: String| {
         let advice = "send JSON as the body, or as the field `payload` of a URL-encoded form";
-        Error::new(ErrorCode::BadRequest, format!("the payload is not valid JSON: {problem}; {advice}"))
+        RequestError::new(ErrorCode::BadRequest, format!("the payload is not valid JSON: {problem}; {advice}"))
     };
     let payload = if body.is_empty() { Value::Null } else { super::payload::parse(body).map_err(invalid)? };
     let convert = |text: &str| {
@@ -22,7 +22,7 @@ pub fn message_text(body: &[u8]) -> Result<String, Error> {
     };
     let text = Converter { markup: &convert }.message(payload["text"].as_str().unwrap_or_default(), &payload, false).replace('\0', "");
     if text.trim().is_empty() {
-        return Err(Error::new(
+        return Err(RequestError::new(
             ErrorCode::BadRequest,
             r#"expected JSON with a non-empty `text`, `blocks` or `attachments`, such as {"text": "Hello"}"#,
         ));
@@ -31,6 +31,6 @@ pub fn message_text(body: &[u8]) -> Result<String, Error> {
 }
 
 /// Like [`message_text`], as messages that each fit the size limit.
-pub fn messages(body: &[u8]) -> Result<Vec<String>, Error> {
+pub fn messages(body: &[u8]) -> Result<Vec<String>, RequestError> {
     Ok(text::split(&message_text(body)?))
 }

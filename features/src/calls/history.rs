@@ -3,15 +3,16 @@
 use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::rest::{Call, CallKind, CallOutcome};
 use schema::{ErrorCode, RoomId, UserId};
 use serde_json::{Map, json};
 
-use crate::{Error, Host, derive_cmid};
+use crate::{Host, derive_cmid};
 
 /// Posts the call's start, or its end, at most once. Returns the seq, or 0 if the room or the caller's limits refuse the message.
-pub async fn post(host: &Host, room: RoomId, call: &Call, ended: Option<(CallOutcome, u64)>) -> Result<u64, Error> {
+pub async fn post(host: &Host, room: RoomId, call: &Call, ended: Option<(CallOutcome, u64)>) -> Result<u64, RequestError> {
     let mut details = json!({ "id": call.id, "kind": call.kind, "started_by": call.started_by });
     if let Some((outcome, duration_ms)) = ended {
         details["outcome"] = json!(outcome);

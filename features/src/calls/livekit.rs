@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use jsonwebtoken::{EncodingKey, Header};
 use reqwest::Client;
+use schema::error::{Reason, RequestError};
 use schema::id::{CallId, PeerId};
-use schema::refusal::Reason;
 use schema::rest::MediaAccess;
 use schema::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::now_ms;
 use crate::outbound::{Refusal, describe};
 use crate::platform::fault::Fault;
-use crate::{Error, now_ms};
 
 /// The hosts that `livekit-client` treats as LiveKit Cloud.
 const CLOUD_DOMAINS: [&str; 2] = [".livekit.cloud", ".livekit.run"];
@@ -60,7 +60,7 @@ impl LiveKit {
         client_origins(&self.url)
     }
 
-    pub(super) fn access(&self, call: CallId, identity: Identity) -> Result<MediaAccess, Error> {
+    pub(super) fn access(&self, call: CallId, identity: Identity) -> Result<MediaAccess, RequestError> {
         let grant = json!({
             "room": call,
             "roomJoin": true,
@@ -92,31 +92,31 @@ impl LiveKit {
     }
 
     /// Succeeds if the room exists already.
-    pub(super) async fn create_room(&self, call: CallId) -> Result<(), Error> {
+    pub(super) async fn create_room(&self, call: CallId) -> Result<(), RequestError> {
         self.send("CreateRoom", call, json!({ "name": call })).await.map(drop)
     }
 
-    pub(super) async fn delete_room(&self, call: CallId) -> Result<(), Error> {
+    pub(super) async fn delete_room(&self, call: CallId) -> Result<(), RequestError> {
         self.send("DeleteRoom", call, json!({ "room": call })).await.map(drop)
     }
 
     /// Leaves out participants with tokens from elsewhere, such as an operator's recorder.
-    pub(super) async fn participants(&self, call: CallId) -> Result<Vec<Identity>, Error> {
+    pub(super) async fn participants(&self, call: CallId) -> Result<Vec<Identity>, RequestError> {
         let response = self.send("ListParticipants", call, json!({ "room": call })).await?;
         let participants = response["participants"].as_array().into_iter().flatten();
         Ok(participants.filter_map(|participant| serde_json::from_str(participant["identity"].as_str()?).ok()).collect())
     }
 
-    pub(super) async fn remove(&self, call: CallId, identity: Identity) -> Result<(), Error> {
+    pub(super) async fn remove(&self, call: CallId, identity: Identity) -> Result<(), RequestError> {
         self.send("RemoveParticipant", call, json!({ "room": call, "identity": json!(identity).to_string() })).await.map(drop)
     }
 
-    fn sign(&self, subject: &str, grant: &Value, lifetime_s: u64) -> Result<String, Error> {
+    fn sign(&self, subject: &str, grant: &Value, lifetime_s: u64) -> Result<String, RequestError> {
         let claims = json!({ "iss": self.key, "sub": subject, "exp": now_ms() / 1000 + lifetime_s, "video": grant });
         jsonwebtoken::encode(&Header::default(), &claims, &self.secret).map_err(|_| ErrorCode::Internal.into())
     }
 
-    async fn send(&self, method: &str, call: CallId, body: Value) -> Result<Value, Error> {
+    async fn send(&self, method: &str, call: CallId, body: Value) -> Result<Value, RequestError> {
         let result = self.request(method, call, body).await;
         self.fault.set(result.as_ref().err().map(|reason| format!("LiveKit failed {method}: {reason}")).as_deref());
         result.map_err(|reason| failure(method, &reason))
@@ -128,7 +128,7 @@ impl LiveKit {
 
     /// A room or participant that is already gone is no error.
     pub(crate) async fn call(&self, method: &str, grant: &Value, body: Value) -> Result<Value, String> {
-        let token = self.sign("hubbub", grant, TOKEN_LIFETIME_S).map_err(|error| error.detail)?;
+        let token = self.sign("hubbub", grant, TOKEN_LIFETIME_S).map_err(|error| error.message)?;
         let request = self.client.post(format!("{}/twirp/livekit.RoomService/{method}", self.api_url));
         let response = request.bearer_auth(&token).timeout(REQUEST_TIMEOUT).json(&body).send().await.map_err(|error| describe(&error))?;
         if response.status().is_success() {
@@ -157,7 +157,7 @@ fn http_url(url: &str) -> String {
     url.strip_prefix("ws").map_or_else(|| url.to_owned(), |rest| format!("http{rest}"))
 }
 
-fn failure(method: &str, reason: &str) -> Error {
+fn failure(method: &str, reason: &str) -> RequestError {
     tracing::warn!(method, reason, "LiveKit request failed");
     Reason::MediaServerUnavailable.into()
 }

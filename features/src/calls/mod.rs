@@ -22,6 +22,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::{RoomId, UserId};
 use tokio::task::JoinSet;
 
@@ -30,7 +31,7 @@ pub use self::livekit::LiveKit;
 pub use self::requests::Request;
 use crate::moderation::Moderation;
 use crate::notify::Notifier;
-use crate::{Error, Host, jobs};
+use crate::{Host, jobs};
 
 pub struct Config {
     pub ice: Ice,
@@ -70,7 +71,7 @@ impl Calls {
     }
 
     /// Runs the request on the room's owner node.
-    pub async fn request(&self, user: UserId, room: RoomId, request: Request) -> Result<serde_json::Value, Error> {
+    pub async fn request(&self, user: UserId, room: RoomId, request: Request) -> Result<serde_json::Value, RequestError> {
         self.host.rpc::<Self>(user, room, &request).await
     }
 

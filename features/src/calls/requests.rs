@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::id::PeerId;
 use schema::rest::{CallHeartbeat, CallKind, CallSignal, JoinCall, LeaveCall};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::room::RoomCall;
 use super::{Calls, roster};
-use crate::{Caller, Error, RoomService};
+use crate::{Caller, RoomService};
 
 const SIGNAL_BYTES_MAX: usize = 48 * 1024;
 
@@ -36,7 +37,7 @@ impl RoomService for Calls {
     type Request = Request;
     type Response = Value;
 
-    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Value, Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Value, RequestError> {
         let Caller { user, room, .. } = caller;
         if !matches!(request, Request::Watchdog) {
             self.host.authorize(user, room, Action::Read).await?;
@@ -51,7 +52,7 @@ impl RoomService for Calls {
 }
 
 impl Calls {
-    async fn respond(&self, current: &mut RoomCall, user: UserId, room: RoomId, request: Request) -> Result<Value, Error> {
+    async fn respond(&self, current: &mut RoomCall, user: UserId, room: RoomId, request: Request) -> Result<Value, RequestError> {
         match request {
             Request::Get => Ok(json!(current.state())),
             Request::Options => self.options(user, room).await.map(|options| json!(options)),
@@ -73,7 +74,7 @@ impl Calls {
         }
     }
 
-    async fn leave(&self, current: &mut RoomCall, user: UserId, room: RoomId, peer: PeerId) -> Result<(), Error> {
+    async fn leave(&self, current: &mut RoomCall, user: UserId, room: RoomId, peer: PeerId) -> Result<(), RequestError> {
         let Some(mut call) = current.call().filter(|call| roster::user_of(call, peer) == Some(user)).cloned() else { return Ok(()) };
         let ends_for_both = call.kind == CallKind::Call && self.view(room).await?.kind == RoomKind::Direct;
         call.participants.retain(|participant| participant.peer != peer && !ends_for_both);
@@ -81,13 +82,13 @@ impl Calls {
         self.commit(current, call).await
     }
 
-    async fn decline(&self, current: &mut RoomCall, user: UserId) -> Result<(), Error> {
+    async fn decline(&self, current: &mut RoomCall, user: UserId) -> Result<(), RequestError> {
         let Some(mut call) = current.call().cloned() else { return Ok(()) };
         roster::decline(&mut call, user);
         self.commit(current, call).await
     }
 
-    async fn end(&self, current: &mut RoomCall, user: UserId, room: RoomId) -> Result<(), Error> {
+    async fn end(&self, current: &mut RoomCall, user: UserId, room: RoomId) -> Result<(), RequestError> {
         let Some(mut call) = current.call().cloned() else { return Ok(()) };
         if call.started_by != user {
             self.host.permit(user, room, Action::EndCall).await?;
@@ -98,13 +99,13 @@ impl Calls {
         self.commit(current, call).await
     }
 
-    fn relay(&self, current: &RoomCall, user: UserId, signal: &CallSignal) -> Result<(), Error> {
+    fn relay(&self, current: &RoomCall, user: UserId, signal: &CallSignal) -> Result<(), RequestError> {
         if signal.data.len() > SIGNAL_BYTES_MAX {
-            return Err(Error::new(ErrorCode::TooLong, format!("field `data` exceeds {SIGNAL_BYTES_MAX} bytes")));
+            return Err(RequestError::new(ErrorCode::TooLong, format!("field `data` exceeds {SIGNAL_BYTES_MAX} bytes")));
         }
         let recipient = current.user_of(signal.to).filter(|_| current.user_of(signal.from) == Some(user));
         let recipient =
-            recipient.ok_or_else(|| Error::new(ErrorCode::NotFound, "`from` must be your peer, and `to` must be in the call"))?;
+            recipient.ok_or_else(|| RequestError::new(ErrorCode::NotFound, "`from` must be your peer, and `to` must be in the call"))?;
         self.host.signal_user(recipient, "call.signal", json!(signal).to_string());
         Ok(())
     }

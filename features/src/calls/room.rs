@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use schema::error::RequestError;
 use schema::id::PeerId;
 use schema::record::{CallRow, Record};
 use schema::rest::{Call, CallState, CallTransport};
@@ -14,8 +15,8 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::{Calls, history, roster};
+use crate::now_ms;
 use crate::push::PayloadKind;
-use crate::{Error, now_ms};
 
 const SIGNAL: &str = "call";
 
@@ -67,7 +68,7 @@ impl RoomCall {
 
 impl Calls {
     /// Locks the room's call, and loads it if necessary.
-    pub(super) async fn lock(&self, room: RoomId) -> Result<OwnedMutexGuard<RoomCall>, Error> {
+    pub(super) async fn lock(&self, room: RoomId) -> Result<OwnedMutexGuard<RoomCall>, RequestError> {
         let mut current = self.entry(room).lock_owned().await;
         if current.version.is_none() {
             let empty = CallRow::empty(room);
@@ -93,7 +94,7 @@ impl Calls {
     }
 
     /// Makes `call` the room's call, and ends it if it is over.
-    pub(super) async fn commit(&self, current: &mut RoomCall, mut call: Call) -> Result<(), Error> {
+    pub(super) async fn commit(&self, current: &mut RoomCall, mut call: Call) -> Result<(), RequestError> {
         /// Limits how much of its duration a call loses if its node and all its participants crash.
         const CHECKPOINT_MS: u64 = 60_000;
         if current.call() == Some(&call) && current.alive_at < current.row.alive_at + CHECKPOINT_MS {
@@ -130,7 +131,7 @@ impl Calls {
     }
 
     /// Brings the room's history up to date with the call, and clears an ended call. Repeating it is harmless.
-    pub(super) async fn record(&self, current: &mut RoomCall) -> Result<(), Error> {
+    pub(super) async fn record(&self, current: &mut RoomCall) -> Result<(), RequestError> {
         self.record_start(current).await?;
         let CallRow { room, call: Some(call), ended: Some(ended), .. } = current.row.clone() else { return Ok(()) };
         if current.start_seq != Some(0) {
@@ -145,14 +146,14 @@ impl Calls {
         Ok(())
     }
 
-    async fn record_start(&self, current: &mut RoomCall) -> Result<(), Error> {
+    async fn record_start(&self, current: &mut RoomCall) -> Result<(), RequestError> {
         let (None, Some(call)) = (current.start_seq, current.row.call.clone()) else { return Ok(()) };
         current.start_seq = Some(history::post(&self.host, current.row.room, &call, None).await?);
         self.push(current, PayloadKind::Call, call.ringing);
         Ok(())
     }
 
-    async fn store(&self, current: &mut RoomCall, row: CallRow) -> Result<(), Error> {
+    async fn store(&self, current: &mut RoomCall, row: CallRow) -> Result<(), RequestError> {
         let expect = match current.version.take().ok_or(ErrorCode::Unavailable)? {
             0 => Expect::Absent,
             version => Expect::Version(version),

@@ -1,11 +1,9 @@
 //! Pure. Who is in a call, and when it is over.
 
+use schema::error::{Reason, RequestError};
 use schema::id::PeerId;
-use schema::refusal::Reason;
 use schema::rest::{Call, CallOutcome, CallParticipant, CallTransport};
 use schema::{ErrorCode, UserId};
-
-use crate::Error;
 
 /// In a mesh, each participant uploads its media once per other participant.
 pub const MESH_MAX: usize = 4;
@@ -17,10 +15,10 @@ pub fn user_of(call: &Call, peer: PeerId) -> Option<UserId> {
 }
 
 /// Adds the device in place of the user's earlier one. A mesh that overflows moves to LiveKit.
-pub fn join(mut call: Call, user: UserId, peer: PeerId, has_livekit: bool, now: u64) -> Result<Call, Error> {
+pub fn join(mut call: Call, user: UserId, peer: PeerId, has_livekit: bool, now: u64) -> Result<Call, RequestError> {
     match user_of(&call, peer) {
         Some(owner) if owner == user => return Ok(call),
-        Some(_) => return Err(Error::new(ErrorCode::BadRequest, "field `peer`: another participant uses this id")),
+        Some(_) => return Err(RequestError::new(ErrorCode::BadRequest, "field `peer`: another participant uses this id")),
         None => {}
     }
     call.participants.retain(|participant| participant.user != user || participant.encoder);

@@ -1,6 +1,7 @@
 //! Finds the running calls among several rooms from their stored rows, without asking each room's owner.
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::record::{CallRow, Record};
 use schema::rest::{CallState, RunningCalls};
 use schema::{RoomId, UserId};
@@ -8,11 +9,10 @@ use store::Range;
 use store::records::decode;
 
 use super::Calls;
-use crate::Error;
 
 impl Calls {
     /// Leaves out the rooms that the user may not read.
-    pub async fn running(&self, user: UserId, rooms: &[RoomId]) -> Result<RunningCalls, Error> {
+    pub async fn running(&self, user: UserId, rooms: &[RoomId]) -> Result<RunningCalls, RequestError> {
         let ranges = rooms.iter().map(|room| Range::one(CallRow::empty(*room).key())).collect();
         let mut calls = Vec::new();
         for found in self.host.records().scan_all(ranges).await? {

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::rest::{Call, CallKind, CallParticipant, CallTransport};
 use schema::{EventBody, RoomId};
 use tokio::sync::{Mutex, OwnedMutexGuard};
@@ -13,7 +14,7 @@ use super::access::is_allowed;
 use super::livekit::{Identity, Seat};
 use super::room::RoomCall;
 use super::{Calls, roster};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 const TICK: Duration = Duration::from_secs(2);
 /// New connections and changed members are checked at once. The others take turns, which bounds the cost of a large audience.
@@ -59,7 +60,7 @@ impl Supervisor {
         }
     }
 
-    async fn tick(&mut self, calls: &Calls) -> Result<(), Error> {
+    async fn tick(&mut self, calls: &Calls) -> Result<(), RequestError> {
         let mut current = calls.lock(self.room).await?;
         calls.record(&mut current).await?;
         let Some(before) = current.call().cloned() else { return Ok(()) };
@@ -94,7 +95,7 @@ impl Supervisor {
         Ok(())
     }
 
-    async fn expire(&self, calls: &Calls, current: &mut RoomCall, call: &mut Call) -> Result<(), Error> {
+    async fn expire(&self, calls: &Calls, current: &mut RoomCall, call: &mut Call) -> Result<(), RequestError> {
         if Duration::from_millis(now_ms().saturating_sub(call.started_at)) >= calls.config.ring_time {
             call.ringing.clear();
         }
@@ -115,7 +116,12 @@ impl Supervisor {
         Ok(())
     }
 
-    async fn find_denied(&mut self, calls: &Calls, kind: CallKind, everybody: HashSet<Identity>) -> Result<HashSet<Identity>, Error> {
+    async fn find_denied(
+        &mut self,
+        calls: &Calls,
+        kind: CallKind,
+        everybody: HashSet<Identity>,
+    ) -> Result<HashSet<Identity>, RequestError> {
         self.checked.retain(|identity, _| everybody.contains(identity));
         self.forget_changed_members(calls).await?;
         let mut due: Vec<Identity> = everybody.into_iter().collect();
@@ -133,7 +139,7 @@ impl Supervisor {
         Ok(denied)
     }
 
-    async fn forget_changed_members(&mut self, calls: &Calls) -> Result<(), Error> {
+    async fn forget_changed_members(&mut self, calls: &Calls) -> Result<(), RequestError> {
         let head = calls.view(self.room).await?.head;
         let Some(previous) = self.head.replace(head).filter(|previous| *previous < head) else { return Ok(()) };
         for event in calls.host.events_unchecked(self.room, previous.max(head.saturating_sub(EVENTS_PER_TICK)) + 1, head).await? {

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::id::CallId;
 use schema::{RoomId, UserId};
 use serde_json::json;
 
 use super::{Calls, Request};
-use crate::Error;
 use crate::jobs::{Handler, Job};
 
 pub struct Watchdog(pub Arc<Calls>);
 
 impl Calls {
-    pub(super) async fn schedule_watchdog(&self, room: RoomId, call: CallId) -> Result<(), Error> {
+    pub(super) async fn schedule_watchdog(&self, room: RoomId, call: CallId) -> Result<(), RequestError> {
         let delay_ms = 2 * self.config.participant_timeout.as_secs() * 1000;
         self.jobs.schedule_in(delay_ms, json!([room, call]).to_string().into()).await?;
         Ok(())

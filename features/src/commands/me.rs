@@ -2,10 +2,10 @@
 
 use futures_util::future::BoxFuture;
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::rest::SlashCommand;
 
 use super::{BuiltIn, Invocation, Reply};
-use crate::Error;
 
 pub struct Me;
 
@@ -14,12 +14,12 @@ impl BuiltIn for Me {
         SlashCommand { name: "me".into(), description: "Say what you are doing".into(), usage: "action".into() }
     }
 
-    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, Error>> {
+    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, RequestError>> {
         // Italics end with their paragraph.
         let action = invocation.text.split_whitespace().collect::<Vec<_>>().join(" ");
         Box::pin(async move {
             if action.is_empty() {
-                return Err(Error::new(ErrorCode::BadRequest, "add an action, as in `/me waves`"));
+                return Err(RequestError::new(ErrorCode::BadRequest, "add an action, as in `/me waves`"));
             }
             Ok(Reply::Public { author: invocation.user, text: format!("_{action}_") })
         })

@@ -12,6 +12,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
 use schema::authz::Action;
 use schema::content::Thread;
+use schema::error::RequestError;
 use schema::rest::SlashCommand;
 use schema::{Cmid, ErrorCode, RoomId, UserId, limits};
 
@@ -19,7 +20,6 @@ pub use invite::Invite;
 pub use me::Me;
 pub use shrug::Shrug;
 
-use crate::Error;
 use crate::integrations::Registry;
 use crate::outbound::Outbound;
 use crate::server_api::AppData;
@@ -29,7 +29,7 @@ pub trait BuiltIn: Send + Sync + 'static {
     fn describe(&self) -> SlashCommand;
 
     /// The caller is known to be allowed to post in the room. Long work should return at once and post its result later.
-    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, Error>>;
+    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, RequestError>>;
 }
 
 pub struct Invocation {
@@ -80,10 +80,10 @@ impl Commands {
         all.into_values().collect()
     }
 
-    pub async fn run(&self, name: &str, invocation: Invocation) -> Result<Reply, Error> {
+    pub async fn run(&self, name: &str, invocation: Invocation) -> Result<Reply, RequestError> {
         self.registry.host.permit(invocation.user, invocation.room, Action::RunCommand).await?;
         if invocation.text.len() > limits::TEXT_BYTES_MAX {
-            return Err(Error::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
+            return Err(RequestError::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
         }
         let name = name.trim_start_matches('/').to_lowercase();
         let snapshot = self.registry.current();
@@ -92,7 +92,7 @@ impl Commands {
         match (remote, built_in) {
             (Some(record), _) => self.call(record, invocation).await,
             (None, Some(command)) => command.run(invocation).await,
-            (None, None) => Err(Error::new(ErrorCode::NotFound, "field `command`: no such command")),
+            (None, None) => Err(RequestError::new(ErrorCode::NotFound, "field `command`: no such command")),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::record::CommandRecord;
 use schema::rest::{RemoteCommand, SetSlashCommand, SigningSecret};
 use schema::{ErrorCode, UserId};
@@ -12,8 +13,8 @@ use super::{Commands, Invocation, Reply};
 use crate::bots::Bots;
 use crate::integrations::endpoint::{self, Endpoint, Failure};
 use crate::integrations::{secret, validate};
+use crate::now_ms;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 const COMMANDS_MAX: usize = 200;
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,7 +31,7 @@ impl Commands {
         self.registry.current().commands.iter().map(|record| record.command.clone()).collect()
     }
 
-    pub async fn set(&self, name: &str, request: SetSlashCommand) -> Result<SigningSecret, Error> {
+    pub async fn set(&self, name: &str, request: SetSlashCommand) -> Result<SigningSecret, RequestError> {
         let name = name.to_lowercase();
         let SetSlashCommand { url, description, usage, bot } = request;
         let is_name = (1..=32).contains(&name.chars().count()) && name.chars().all(|c| c.is_alphanumeric() || c == '-' || c == '_');
@@ -51,12 +52,12 @@ impl Commands {
         Ok(SigningSecret { secret: record.secret })
     }
 
-    pub async fn delete(&self, name: &str) -> Result<(), Error> {
+    pub async fn delete(&self, name: &str) -> Result<(), RequestError> {
         rows::delete(&self.registry.host, CommandRecord::key_of(&name.to_lowercase())).await?;
         self.registry.publish().await
     }
 
-    pub(super) async fn call(&self, record: &CommandRecord, invocation: Invocation) -> Result<Reply, Error> {
+    pub(super) async fn call(&self, record: &CommandRecord, invocation: Invocation) -> Result<Reply, RequestError> {
         let Invocation { id, user, room, thread, text } = invocation;
         let name = &record.command.name;
         let external_id = self.data.external_id(room).await?;
@@ -65,7 +66,7 @@ impl Commands {
         self.registry.external_ids.complete(&mut data, user, room).await?;
         let failed = |error: Failure| {
             tracing::warn!(command = %name, %error, "slash command failed");
-            Error::new(ErrorCode::Unavailable, format!("/{name} failed: {error}"))
+            RequestError::new(ErrorCode::Unavailable, format!("/{name} failed: {error}"))
         };
         let target = Endpoint { url: &record.command.url, secret: &record.secret, previous_secret: None, timeout: TIMEOUT };
         let body = endpoint::payload("command.invoked", now_ms(), data);

@@ -1,10 +1,10 @@
 //! The built-in `/shrug` command.
 
 use futures_util::future::BoxFuture;
+use schema::error::RequestError;
 use schema::rest::SlashCommand;
 
 use super::{BuiltIn, Invocation, Reply};
-use crate::Error;
 
 pub struct Shrug;
 
@@ -13,7 +13,7 @@ impl BuiltIn for Shrug {
         SlashCommand { name: "shrug".into(), description: r"¯\_(ツ)_/¯".into(), usage: String::new() }
     }
 
-    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, Error>> {
+    fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, RequestError>> {
         let text = format!(r"{} ¯\_(ツ)_/¯", invocation.text).trim_start().to_owned();
         Box::pin(async move { Ok(Reply::Public { author: invocation.user, text }) })
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::{DocumentId, ErrorCode, RoomId};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -14,8 +15,8 @@ use super::update::{TextUpdate, parse_state_vector};
 use super::usage::Usage;
 use super::writer::Writer;
 use super::{catalog, versions};
+use crate::Host;
 use crate::platform::host::Meter;
-use crate::{Error, Host};
 
 const QUEUE_MAX: usize = 512;
 const BATCH_MAX: usize = 64;
@@ -28,7 +29,7 @@ const SIGNAL_BYTES_MAX: usize = 16 << 10;
 const SYNC_BYTES_MAX: usize = 64 << 10;
 
 /// Dropping it means that the outcome is unknown.
-type Reply = oneshot::Sender<Result<Value, Error>>;
+type Reply = oneshot::Sender<Result<Value, RequestError>>;
 
 pub struct Job {
     pub session: SessionId,
@@ -55,7 +56,7 @@ pub fn spawn(host: Host, room: RoomId, id: DocumentId, budget: Arc<Semaphore>, u
             let creator = catalog::entry(&host, room, id).await?.created_by;
             Writer::load(host.clone(), id, budget, Usage::new(host.clone(), user_bytes_max, id, creator)).await
         };
-        let loaded: Result<Writer, Error> = load.await;
+        let loaded: Result<Writer, RequestError> = load.await;
         match loaded {
             Ok(writer) => Actor { host, room, id, writer, sessions: Sessions::default(), checked_head: 0 }.run(jobs).await,
             Err(error) => {
@@ -81,7 +82,7 @@ impl Actor {
         }
     }
 
-    async fn serve(&mut self, jobs: &mut mpsc::Receiver<Job>) -> Result<(), Error> {
+    async fn serve(&mut self, jobs: &mut mpsc::Receiver<Job>) -> Result<(), RequestError> {
         let mut used = Instant::now();
         while used.elapsed() < CLOSE_AFTER {
             let mut batch = Vec::new();
@@ -103,7 +104,7 @@ impl Actor {
         Ok(())
     }
 
-    async fn edit(&mut self, jobs: Vec<Job>) -> Result<(), Error> {
+    async fn edit(&mut self, jobs: Vec<Job>) -> Result<(), RequestError> {
         let mut edits = Vec::new();
         let mut replies = Vec::<(usize, Reply)>::new();
         for Job { session, op, reply, .. } in jobs {
@@ -140,7 +141,7 @@ impl Actor {
         }
     }
 
-    async fn handle(&mut self, session: SessionId, op: Operation, reply: Reply) -> Result<(), Error> {
+    async fn handle(&mut self, session: SessionId, op: Operation, reply: Reply) -> Result<(), RequestError> {
         let user = session.0;
         let is_deletion = matches!(op, Operation::Internal(Command::Delete));
         if op.adds_version()
@@ -175,7 +176,7 @@ impl Actor {
         if is_deletion { Err(ErrorCode::NotFound.into()) } else { outcome }
     }
 
-    async fn sync(&mut self, session: SessionId, state_vector: &str) -> Result<Value, Error> {
+    async fn sync(&mut self, session: SessionId, state_vector: &str) -> Result<Value, RequestError> {
         let known = parse_state_vector(&from_base64(state_vector)?).ok_or_else(malformed)?;
         self.sessions.join(session)?;
         // The user may have been removed while the request was queued.
@@ -185,11 +186,11 @@ impl Actor {
         Ok(json!({ "revision": self.writer.revision(), "state_vector": to_base64(ours), "update": update, "editors": self.sessions.all() }))
     }
 
-    fn respond(&self, reply: Reply, outcome: Result<(), Error>) {
+    fn respond(&self, reply: Reply, outcome: Result<(), RequestError>) {
         let _ = reply.send(outcome.map(|()| json!({ "revision": self.writer.revision() })));
     }
 
-    async fn publish(&mut self) -> Result<(), Error> {
+    async fn publish(&mut self) -> Result<(), RequestError> {
         let updates = std::mem::take(&mut self.writer.unpublished);
         let editors = self.sessions.take_changes();
         if updates.is_empty() && editors.is_empty() {
@@ -202,7 +203,7 @@ impl Actor {
         Ok(())
     }
 
-    async fn remove_former_members(&mut self) -> Result<(), Error> {
+    async fn remove_former_members(&mut self) -> Result<(), RequestError> {
         let view = self.host.cached_room(self.room).await?.ok_or(ErrorCode::NotFound)?;
         if view.head != self.checked_head && !view.is_still_member(self.checked_head) {
             let users = self.sessions.users();

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::record::{DocumentEntry, DocumentLog};
 use schema::rest::{DocumentHit, DocumentHits, SnippetPart};
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
@@ -15,9 +16,9 @@ use tokio::time::Instant;
 
 use super::catalog;
 use super::storage::{Stored, blocking};
+use crate::Host;
 use crate::platform::rows;
 use crate::platform::shares::FairSemaphore;
-use crate::{Error, Host};
 
 const HITS_MAX: usize = 20;
 /// After this long, a request returns a short page with a cursor.
@@ -52,7 +53,7 @@ impl Finder {
         creators: &[UserId],
         rooms: &[RoomId],
         cursor: Option<DocumentId>,
-    ) -> Result<DocumentHits, Error> {
+    ) -> Result<DocumentHits, RequestError> {
         let query: Expression = query.into();
         let mut found = DocumentHits { hits: Vec::new(), cursor: None };
         if !query.has.is_empty() || (query.words.is_empty() && !query.has_filters()) {
@@ -82,7 +83,7 @@ impl Finder {
         Ok(found)
     }
 
-    async fn readable(&self, user: UserId, room: RoomId) -> Result<Vec<(RoomId, DocumentEntry)>, Error> {
+    async fn readable(&self, user: UserId, room: RoomId) -> Result<Vec<(RoomId, DocumentEntry)>, RequestError> {
         let entries = catalog::entries(&self.host, room).await?;
         if entries.is_empty() || !self.host.may(user, room, Action::Read).await? {
             return Ok(Vec::new());
@@ -90,7 +91,7 @@ impl Finder {
         Ok(entries.into_iter().map(|entry| (room, entry)).collect())
     }
 
-    async fn evaluate(&self, query: Arc<Expression>, room: RoomId, entry: DocumentEntry) -> Result<Option<DocumentHit>, Error> {
+    async fn evaluate(&self, query: Arc<Expression>, room: RoomId, entry: DocumentEntry) -> Result<Option<DocumentHit>, RequestError> {
         let log = rows::get::<DocumentLog>(&self.host, DocumentLog::key_of(entry.id)).await?.ok_or(ErrorCode::NotFound)?;
         if !query.time.contains(&log.updated_at) {
             return Ok(None);
@@ -105,7 +106,7 @@ impl Finder {
         .await
     }
 
-    async fn text(&self, id: DocumentId, revision: u64) -> Result<Cached, Error> {
+    async fn text(&self, id: DocumentId, revision: u64) -> Result<Cached, RequestError> {
         if let Some(cached) = self.texts.get(&id).filter(|cached| cached.0 == revision) {
             return Ok(cached);
         }

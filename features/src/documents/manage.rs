@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::record::{DocumentEntry, DocumentLog};
 use schema::rest::{DocumentFields, DocumentInfo, DocumentList, DocumentState, DocumentText, DocumentVersions};
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
@@ -13,14 +14,14 @@ use super::protocol::{Command, to_base64};
 use super::replica::Replica;
 use super::storage::{Stored, blocking, snapshot_of, write};
 use super::{Documents, catalog, versions};
+use crate::now_ms;
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 const READS_AT_ONCE: usize = 32;
 
 impl Documents {
-    pub async fn list(&self, user: UserId, room: RoomId) -> Result<DocumentList, Error> {
+    pub async fn list(&self, user: UserId, room: RoomId) -> Result<DocumentList, RequestError> {
         let can_edit = self.access.edit_denial(user, room).await?.is_none();
         let entries = catalog::entries(&self.host, room).await?;
         let reads: Vec<_> = entries.iter().map(|entry| rows::get::<DocumentLog>(&self.host, DocumentLog::key_of(entry.id))).collect();
@@ -32,7 +33,7 @@ impl Documents {
     }
 
     /// The catalog entry is written first and removed last, so that no content exists that deletion cannot find.
-    pub async fn create(&self, user: UserId, room: RoomId, fields: DocumentFields) -> Result<DocumentInfo, Error> {
+    pub async fn create(&self, user: UserId, room: RoomId, fields: DocumentFields) -> Result<DocumentInfo, RequestError> {
         self.access.check(user, room, Action::EditDocument).await?;
         let id = DocumentId(Uuid::now_v7());
         let now = now_ms();
@@ -66,7 +67,7 @@ impl Documents {
         Ok(catalog::info(room, entry, now))
     }
 
-    pub async fn update(&self, user: UserId, room: RoomId, id: DocumentId, fields: DocumentFields) -> Result<(), Error> {
+    pub async fn update(&self, user: UserId, room: RoomId, id: DocumentId, fields: DocumentFields) -> Result<(), RequestError> {
         self.entry(user, room, id, Action::EditDocument).await?;
         let title = fields.title.as_deref().map(catalog::validate_title).transpose()?;
         if let Some(text) = fields.text {
@@ -83,7 +84,7 @@ impl Documents {
         Ok(())
     }
 
-    pub async fn delete(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(), Error> {
+    pub async fn delete(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(), RequestError> {
         self.host.permit(user, room, Action::Read).await?;
         let creator = catalog::entry(&self.host, room, id).await?.created_by;
         self.access.check(user, room, Action::DeleteDocument { own: creator == user }).await?;
@@ -99,41 +100,41 @@ impl Documents {
     }
 
     /// The title and the current text.
-    pub async fn text(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(String, DocumentText), Error> {
+    pub async fn text(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(String, DocumentText), RequestError> {
         let title = self.entry(user, room, id, Action::Read).await?.title;
         let stored = Stored::read(&self.host, id).await?;
         blocking(move || Ok((title, DocumentText { revision: stored.log.revision, text: stored.replica()?.text() }))).await
     }
 
-    pub async fn state(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentState, Error> {
+    pub async fn state(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentState, RequestError> {
         self.entry(user, room, id, Action::Read).await?;
         let stored = Stored::read(&self.host, id).await?;
         blocking(move || Ok(DocumentState { updates: stored.updates()?.iter().map(to_base64).collect() })).await
     }
 
-    pub async fn versions(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, Error> {
+    pub async fn versions(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, RequestError> {
         self.entry(user, room, id, Action::Read).await?;
         Ok(DocumentVersions { versions: versions::list(&self.host, id).await? })
     }
 
-    pub async fn version(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<DocumentText, Error> {
+    pub async fn version(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<DocumentText, RequestError> {
         self.entry(user, room, id, Action::Read).await?;
         let runs = versions::read(&self.host, id, revision).await?;
         Ok(DocumentText { revision, text: runs.into_iter().map(|(_, text)| text).collect() })
     }
 
-    pub async fn save_version(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, Error> {
+    pub async fn save_version(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, RequestError> {
         self.access.check(user, room, Action::EditDocument).await?;
         self.command(user, room, id, Command::SaveVersion).await?;
         Ok(DocumentVersions { versions: versions::list(&self.host, id).await? })
     }
 
-    pub async fn restore(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<(), Error> {
+    pub async fn restore(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<(), RequestError> {
         self.access.check(user, room, Action::EditDocument).await?;
         self.command(user, room, id, Command::Restore(revision)).await
     }
 
-    async fn entry(&self, user: UserId, room: RoomId, id: DocumentId, action: Action) -> Result<DocumentEntry, Error> {
+    async fn entry(&self, user: UserId, room: RoomId, id: DocumentId, action: Action) -> Result<DocumentEntry, RequestError> {
         self.access.check(user, room, action).await?;
         catalog::entry(&self.host, room, id).await
     }

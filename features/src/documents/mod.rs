@@ -21,6 +21,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use serde_json::Value;
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -35,7 +36,7 @@ pub use self::update::{TextUpdate, parse_state_vector};
 use self::usage::Usage;
 use crate::moderation::Moderation;
 use crate::platform::host::Meter;
-use crate::{Caller, Error, Host, RoomService};
+use crate::{Caller, Host, RoomService};
 
 /// The encoded size of all documents that are open on a node.
 const OPEN_KIB_MAX: usize = 128 << 10;
@@ -79,14 +80,14 @@ impl Documents {
     }
 
     /// A user runs one operation on a whole document at a time.
-    async fn wait_for_turn(&self, user: UserId, op: &Operation) -> Result<Meter, Error> {
+    async fn wait_for_turn(&self, user: UserId, op: &Operation) -> Result<Meter, RequestError> {
         let is_costly = op.adds_version() || matches!(op, Operation::Sync { .. });
         let Some(meter_of) = self.meters.get().filter(|_| is_costly) else { return Ok(Meter::default()) };
         let turn = tokio::time::timeout(TURN_WAIT_MAX, meter_of(user).into_exclusive()).await;
-        turn.map_err(|_| Error::new(ErrorCode::Busy, "your earlier document requests are still running; retry later"))
+        turn.map_err(|_| RequestError::new(ErrorCode::Busy, "your earlier document requests are still running; retry later"))
     }
 
-    async fn command(&self, user: UserId, room: RoomId, document: DocumentId, command: Command) -> Result<(), Error> {
+    async fn command(&self, user: UserId, room: RoomId, document: DocumentId, command: Command) -> Result<(), RequestError> {
         self.host.rpc::<Self>(user, room, &Request { document, session: 0, op: Operation::Internal(command) }).await.map(drop)
     }
 
@@ -94,14 +95,14 @@ impl Documents {
         Usage::new(self.host.clone(), self.user_bytes_max, id, creator)
     }
 
-    fn enqueue(&self, room: RoomId, id: DocumentId, job: Job) -> Result<(), Error> {
+    fn enqueue(&self, room: RoomId, id: DocumentId, job: Job) -> Result<(), RequestError> {
         let mut mailboxes = self.mailboxes.lock();
         if mailboxes.get(&(room, id)).is_none_or(mpsc::Sender::is_closed) {
             mailboxes.retain(|_, sender| !sender.is_closed());
         }
         let spawn = || actor::spawn(self.host.clone(), room, id, self.budget.clone(), self.user_bytes_max);
         let sender = mailboxes.entry((room, id)).or_insert_with(spawn);
-        sender.try_send(job).map_err(|_| Error::new(ErrorCode::Busy, "the document is busy; retry later"))
+        sender.try_send(job).map_err(|_| RequestError::new(ErrorCode::Busy, "the document is busy; retry later"))
     }
 }
 
@@ -110,7 +111,7 @@ impl RoomService for Documents {
     type Request = Request;
     type Response = Value;
 
-    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Value, Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Value, RequestError> {
         let denial = if caller.from_client { self.access.edit_denial(caller.user, caller.room).await? } else { None };
         match (&request.op, &denial) {
             (Operation::Internal(_), _) if caller.from_client => return Err(ErrorCode::Forbidden.into()),

@@ -1,5 +1,6 @@
 //! Exports and erases what one user wrote in a room's documents.
 
+use schema::error::RequestError;
 use schema::record::DocumentCatalog;
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use serde_json::{Value, json};
@@ -7,12 +8,11 @@ use serde_json::{Value, json};
 use super::protocol::Command;
 use super::storage::{Stored, blocking};
 use super::{Documents, catalog};
-use crate::Error;
 use crate::personal::{BoxFuture, RoomData};
 
 impl Documents {
     /// Omits the text and titles of others, because the user may have left the room.
-    pub(crate) async fn export_author(&self, user: UserId, room: RoomId) -> Result<Vec<Value>, Error> {
+    pub(crate) async fn export_author(&self, user: UserId, room: RoomId) -> Result<Vec<Value>, RequestError> {
         let mut exported = Vec::new();
         for entry in catalog::entries(&self.host, room).await? {
             let runs = match self.written_by(user, entry.id).await? {
@@ -28,7 +28,7 @@ impl Documents {
         Ok(exported)
     }
 
-    pub(crate) async fn erase_author(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    pub(crate) async fn erase_author(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         let entries = catalog::entries(&self.host, room).await?;
         for entry in &entries {
             if self.written_by(user, entry.id).await?.is_some() {
@@ -46,7 +46,7 @@ impl Documents {
     }
 
     /// The document, if the user has ever inserted text into it.
-    async fn written_by(&self, user: UserId, id: DocumentId) -> Result<Option<Stored>, Error> {
+    async fn written_by(&self, user: UserId, id: DocumentId) -> Result<Option<Stored>, RequestError> {
         match Stored::read(&self.host, id).await {
             Ok(stored) => Ok(Some(stored).filter(|stored| stored.authors().iter().any(|(_, author)| *author == user))),
             Err(error) if error.code == ErrorCode::NotFound => Ok(None),

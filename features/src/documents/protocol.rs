@@ -2,11 +2,11 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use schema::error::RequestError;
 use schema::{DocumentId, ErrorCode};
 use serde::{Deserialize, Serialize};
 
 use super::update::Id;
-use crate::Error;
 
 #[derive(Serialize, Deserialize)]
 pub struct Request {
@@ -68,10 +68,10 @@ pub fn to_base64(bytes: impl AsRef<[u8]>) -> String {
     STANDARD.encode(bytes)
 }
 
-pub fn from_base64(text: &str) -> Result<Vec<u8>, Error> {
+pub fn from_base64(text: &str) -> Result<Vec<u8>, RequestError> {
     STANDARD.decode(text).map_err(|_| malformed())
 }
 
-pub fn malformed() -> Error {
-    Error::new(ErrorCode::BadRequest, "expected base64 of the Yjs v1 encoding, with plain text in the `Y.Text` named `text`")
+pub fn malformed() -> RequestError {
+    RequestError::new(ErrorCode::BadRequest, "expected base64 of the Yjs v1 encoding, with plain text in the `Y.Text` named `text`")
 }

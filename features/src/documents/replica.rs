@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use schema::error::RequestError;
 use schema::{ErrorCode, UserId};
 use yrs::types::text::YChange;
 use yrs::updates::decoder::Decode;
@@ -9,7 +10,6 @@ use yrs::updates::encoder::Encode;
 use yrs::{ClientID, Doc, GetString, OffsetKind, Options, ReadTxn, Snapshot, StateVector, Text, TextRef, Transact, Update};
 
 use super::update::{Clocks, Item, ROOT, TextUpdate};
-use crate::Error;
 
 /// Every editing session adds a client id.
 const CLIENTS_MAX: usize = 20_000;
@@ -34,7 +34,7 @@ impl Default for Replica {
 
 impl Replica {
     /// The updates must come from the store.
-    pub fn load(updates: &[Vec<u8>], authors: Authors) -> Result<Self, Error> {
+    pub fn load(updates: &[Vec<u8>], authors: Authors) -> Result<Self, RequestError> {
         let replica = Self { authors: authors.into_iter().collect(), ..Self::default() };
         for update in updates {
             replica.doc.transact_mut().apply_update(Update::decode_v1(update).map_err(internal)?).map_err(internal)?;
@@ -43,7 +43,7 @@ impl Replica {
     }
 
     /// Checks a user's update, and returns the client ids that it introduces.
-    pub fn check(&self, update: &TextUpdate, user: UserId) -> Result<Authors, Error> {
+    pub fn check(&self, update: &TextUpdate, user: UserId) -> Result<Authors, RequestError> {
         let clocks = self.clocks();
         let mut added = Authors::new();
         for (client, items) in &update.items {
@@ -51,7 +51,7 @@ impl Replica {
             match self.authors.get(client) {
                 None => added.push((*client, user)),
                 Some(author) if extends && *author != user => {
-                    return Err(Error::new(ErrorCode::Forbidden, "the update uses another user's Yjs client id"));
+                    return Err(RequestError::new(ErrorCode::Forbidden, "the update uses another user's Yjs client id"));
                 }
                 Some(_) => {}
             }
@@ -60,13 +60,13 @@ impl Replica {
             return Err(history_full());
         }
         if !update.applies_to(clocks) {
-            return Err(Error::new(ErrorCode::BadRequest, "the update depends on changes that the server does not have"));
+            return Err(RequestError::new(ErrorCode::BadRequest, "the update depends on changes that the server does not have"));
         }
         Ok(added)
     }
 
     /// Returns the part of the update that was new. The update must have passed `check`, or have been built by this replica.
-    pub fn apply(&mut self, update: &TextUpdate, authors: &[(u64, UserId)]) -> Result<Vec<u8>, Error> {
+    pub fn apply(&mut self, update: &TextUpdate, authors: &[(u64, UserId)]) -> Result<Vec<u8>, RequestError> {
         self.authors.extend(authors.iter().copied());
         let mut txn = self.doc.transact_mut();
         txn.apply_update(Update::decode_v1(&update.encode()).map_err(internal)?).map_err(internal)?;
@@ -157,12 +157,12 @@ impl Replica {
     }
 }
 
-pub fn history_full() -> Error {
-    Error::new(ErrorCode::TooLong, "the document's edit history is full; copy the text into a new document")
+pub fn history_full() -> RequestError {
+    RequestError::new(ErrorCode::TooLong, "the document's edit history is full; copy the text into a new document")
 }
 
 /// Logs the error's type only, because its message could quote the document.
-pub fn internal<E>(_: E) -> Error {
+pub fn internal<E>(_: E) -> RequestError {
     tracing::error!(error = std::any::type_name::<E>(), "failed to process a document");
     ErrorCode::Internal.into()
 }

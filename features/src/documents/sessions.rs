@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::{ErrorCode, UserId};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::protocol::{Cursor, Edit, from_base64};
-use crate::Error;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const SESSIONS_MAX: usize = 500;
@@ -31,10 +31,10 @@ pub struct Sessions {
 }
 
 impl Sessions {
-    pub fn join(&mut self, id: SessionId) -> Result<(), Error> {
+    pub fn join(&mut self, id: SessionId) -> Result<(), RequestError> {
         let cursor = self.open.remove(&id).and_then(|session| session.cursor);
         if self.open.len() >= SESSIONS_MAX || self.open.range((id.0, 0)..=(id.0, u32::MAX)).count() >= SESSIONS_PER_USER_MAX {
-            return Err(Error::new(ErrorCode::Busy, "the document is open in too many editors; retry later"));
+            return Err(RequestError::new(ErrorCode::Busy, "the document is open in too many editors; retry later"));
         }
         self.open.insert(id, Session { seen: Instant::now(), cursor, parts: Vec::new() });
         self.changed.insert(id);
@@ -56,9 +56,9 @@ impl Sessions {
     }
 
     /// Returns the update once it is complete.
-    pub fn receive(&mut self, id: SessionId, edit: &Edit) -> Result<Option<Vec<u8>>, Error> {
+    pub fn receive(&mut self, id: SessionId, edit: &Edit) -> Result<Option<Vec<u8>>, RequestError> {
         if edit.more && self.open.values().map(|session| session.parts.len()).sum::<usize>() > BUFFERED_BYTES_MAX {
-            return Err(Error::new(ErrorCode::Busy, "too many large updates are arriving; retry later"));
+            return Err(RequestError::new(ErrorCode::Busy, "too many large updates are arriving; retry later"));
         }
         let session = self.open.get_mut(&id).filter(|session| session.parts.len() == edit.offset).ok_or_else(ended)?;
         session.seen = Instant::now();
@@ -68,7 +68,7 @@ impl Sessions {
         let mut update = std::mem::take(&mut session.parts);
         update.extend(from_base64(&edit.update)?);
         if update.len() > UPDATE_BYTES_MAX {
-            return Err(Error::new(ErrorCode::TooLong, format!("an update can have at most {UPDATE_BYTES_MAX} bytes")));
+            return Err(RequestError::new(ErrorCode::TooLong, format!("an update can have at most {UPDATE_BYTES_MAX} bytes")));
         }
         if edit.more || update.is_empty() {
             session.parts = update;
@@ -99,6 +99,6 @@ impl Sessions {
     }
 }
 
-fn ended() -> Error {
-    Error::new(ErrorCode::OutOfOrder, "the editing session has ended or a part is missing; send `sync`")
+fn ended() -> RequestError {
+    RequestError::new(ErrorCode::OutOfOrder, "the editing session has ended or a part is missing; send `sync`")
 }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
+use schema::error::RequestError;
 use schema::record::{DocumentHistory, DocumentLog, DocumentSnapshot, DocumentVersionRow, Record};
 use schema::{DocumentId, ErrorCode};
 use store::{Expect, Put, Range, RecordsExt};
@@ -13,8 +14,8 @@ use tokio::sync::Semaphore;
 
 use super::replica::{Authors, Replica, internal};
 use super::update::Clocks;
+use crate::Host;
 use crate::platform::host::Meter;
-use crate::{Error, Host};
 
 /// Version texts per read.
 pub const VERSIONS_PAGE: usize = 8;
@@ -34,14 +35,14 @@ pub struct Stored {
 
 impl Stored {
     /// Reads the log first: a compaction in between then repeats updates instead of hiding them.
-    pub async fn read(host: &Host, id: DocumentId) -> Result<Self, Error> {
+    pub async fn read(host: &Host, id: DocumentId) -> Result<Self, RequestError> {
         let (log, log_version) = host.records().fetch::<DocumentLog>(DocumentLog::key_of(id)).await?.ok_or(ErrorCode::NotFound)?;
         let (snapshot, snapshot_version) =
             host.records().fetch::<DocumentSnapshot>(DocumentSnapshot::key_of(id)).await?.ok_or(ErrorCode::NotFound)?;
         Ok(Self { log, log_version, snapshot, snapshot_version })
     }
 
-    pub fn updates(&self) -> Result<Vec<Vec<u8>>, Error> {
+    pub fn updates(&self) -> Result<Vec<Vec<u8>>, RequestError> {
         Ok(std::iter::once(inflate(&self.snapshot.state)?).chain(self.log.updates.iter().map(|update| update.to_vec())).collect())
     }
 
@@ -49,22 +50,22 @@ impl Stored {
         self.snapshot.authors.iter().chain(&self.log.authors).copied().collect()
     }
 
-    pub fn replica(&self) -> Result<Replica, Error> {
+    pub fn replica(&self) -> Result<Replica, RequestError> {
         Replica::load(&self.updates()?, self.authors())
     }
 }
 
 /// Also returns the uncompressed size.
-pub fn snapshot_of(id: DocumentId, replica: &Replica) -> Result<(DocumentSnapshot, usize), Error> {
+pub fn snapshot_of(id: DocumentId, replica: &Replica) -> Result<(DocumentSnapshot, usize), RequestError> {
     let state = replica.diff(&Clocks::new());
     Ok((DocumentSnapshot { id, state: deflate(&state)?, authors: replica.authors() }, state.len()))
 }
 
 /// Returns the row's new version.
-pub async fn write<R: Record>(host: &Host, row: &R, expect: Expect) -> Result<u64, Error> {
+pub async fn write<R: Record>(host: &Host, row: &R, expect: Expect) -> Result<u64, RequestError> {
     match host.records().store(row, expect).await? {
         Put::Done { version } => Ok(version),
-        Put::Conflict { .. } => Err(Error::new(ErrorCode::Unavailable, "another node changed the document; retry")),
+        Put::Conflict { .. } => Err(RequestError::new(ErrorCode::Unavailable, "another node changed the document; retry")),
     }
 }
 
@@ -85,21 +86,21 @@ pub async fn purge(host: &Host, id: DocumentId) -> Result<(), store::Error> {
     }
 }
 
-pub fn deflate(bytes: &[u8]) -> Result<Bytes, Error> {
+pub fn deflate(bytes: &[u8]) -> Result<Bytes, RequestError> {
     let level = if bytes.len() < COMPRESS_FROM_BYTES { Compression::none() } else { Compression::new(3) };
     let mut encoder = DeflateEncoder::new(Vec::new(), level);
     encoder.write_all(bytes).map_err(internal)?;
     encoder.finish().map(Bytes::from).map_err(internal)
 }
 
-pub fn inflate(bytes: &[u8]) -> Result<Vec<u8>, Error> {
+pub fn inflate(bytes: &[u8]) -> Result<Vec<u8>, RequestError> {
     let mut inflated = Vec::new();
     DeflateDecoder::new(bytes).read_to_end(&mut inflated).map_err(internal)?;
     Ok(inflated)
 }
 
 /// Runs CPU-bound work. A panic becomes `Internal`.
-pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, RequestError> + Send + 'static) -> Result<T, RequestError> {
     let meter = Meter::current();
     let permit = WORKERS.acquire().await;
     let task = tokio::task::spawn_blocking(move || {

@@ -5,14 +5,15 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::record::DocumentLog;
 use schema::rest::DocumentVersion;
 use schema::{DocumentId, ErrorCode, FileId, UserId};
 use tokio::time::Instant;
 
 use super::{storage, versions};
+use crate::Host;
 use crate::platform::storage_quota::{self, ITEMS_MAX, Total};
-use crate::{Error, Host};
 
 /// A user who had space is checked again after this long, or after the document next charges them.
 const RECHECK_AFTER: Duration = Duration::from_secs(60);
@@ -27,7 +28,7 @@ pub struct Usage {
     id: DocumentId,
     creator: UserId,
     /// Each user's last check, and when it expires. It saves a read for every keystroke.
-    checked: HashMap<UserId, (Instant, Result<(), Error>)>,
+    checked: HashMap<UserId, (Instant, Result<(), RequestError>)>,
 }
 
 impl Usage {
@@ -36,7 +37,7 @@ impl Usage {
     }
 
     /// Errors: `QuotaExceeded`, unless the user has space for `bytes` more.
-    pub async fn require_space(&self, user: UserId, bytes: usize) -> Result<(), Error> {
+    pub async fn require_space(&self, user: UserId, bytes: usize) -> Result<(), RequestError> {
         let Total { items, bytes: used } = storage_quota::total(&self.host, user).await?;
         let reason = if items >= ITEMS_MAX {
             format!("you have reached the limit of {ITEMS_MAX} files, documents and versions")
@@ -45,11 +46,11 @@ impl Usage {
         } else {
             return Ok(());
         };
-        Err(Error::new(ErrorCode::QuotaExceeded, format!("{reason}; delete documents or files to free space")))
+        Err(RequestError::new(ErrorCode::QuotaExceeded, format!("{reason}; delete documents or files to free space")))
     }
 
     /// A change is allowed while any space is left, because its stored size is known only later.
-    pub async fn admit_change(&mut self, user: UserId) -> Result<(), Error> {
+    pub async fn admit_change(&mut self, user: UserId) -> Result<(), RequestError> {
         let now = Instant::now();
         if let Some((_, outcome)) = self.checked.get(&user).filter(|(expiry, _)| *expiry > now) {
             return outcome.clone();
@@ -69,7 +70,7 @@ impl Usage {
         self.charge(&self.payers(version), self.item_of(version), bytes).await;
     }
 
-    pub async fn release_version(&self, version: &DocumentVersion) -> Result<(), Error> {
+    pub async fn release_version(&self, version: &DocumentVersion) -> Result<(), RequestError> {
         for user in self.payers(version) {
             storage_quota::set(&self.host, user, self.item_of(version), None).await?;
         }
@@ -77,7 +78,7 @@ impl Usage {
     }
 
     /// Deletes the document's rows and releases their bytes.
-    pub async fn purge(&self) -> Result<(), Error> {
+    pub async fn purge(&self) -> Result<(), RequestError> {
         // From here on, a concurrent `charge` undoes itself.
         self.host.records().delete(DocumentLog::key_of(self.id)).await?;
         let versions = versions::list(&self.host, self.id).await?;
@@ -96,7 +97,7 @@ impl Usage {
         }
     }
 
-    async fn try_charge(&self, payers: &[UserId], item: FileId, bytes: usize) -> Result<(), Error> {
+    async fn try_charge(&self, payers: &[UserId], item: FileId, bytes: usize) -> Result<(), RequestError> {
         for user in payers {
             if !self.host.is_erased(*user).await? {
                 storage_quota::set(&self.host, *user, item, Some(bytes.div_ceil(payers.len()) as u64)).await?;

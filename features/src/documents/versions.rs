@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use schema::error::RequestError;
 use schema::record::{DocumentHistory, DocumentVersionRow};
 use schema::rest::DocumentVersion;
 use schema::wire::{from_msgpack, to_msgpack};
@@ -11,22 +12,22 @@ use store::{Expect, Range, RecordsExt};
 use super::replica::{Runs, internal};
 use super::storage::{VERSIONS_PAGE, blocking, deflate, inflate, write};
 use super::usage::Usage;
+use crate::Host;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 /// Of each kind, so that automatic versions never displace manual ones.
 const VERSIONS_MAX: usize = 50;
 
-pub async fn list(host: &Host, id: DocumentId) -> Result<Vec<DocumentVersion>, Error> {
+pub async fn list(host: &Host, id: DocumentId) -> Result<Vec<DocumentVersion>, RequestError> {
     Ok(rows::get::<DocumentHistory>(host, DocumentHistory::key_of(id)).await?.unwrap_or_default().versions)
 }
 
-pub async fn read(host: &Host, id: DocumentId, revision: u64) -> Result<Runs, Error> {
+pub async fn read(host: &Host, id: DocumentId, revision: u64) -> Result<Runs, RequestError> {
     decode(rows::get::<DocumentVersionRow>(host, DocumentVersionRow::key_of(id, revision)).await?.ok_or(ErrorCode::NotFound)?).await
 }
 
 /// Saving a revision again can only mark it as manual.
-pub async fn save(host: &Host, id: DocumentId, version: DocumentVersion, runs: Runs, usage: &mut Usage) -> Result<(), Error> {
+pub async fn save(host: &Host, id: DocumentId, version: DocumentVersion, runs: Runs, usage: &mut Usage) -> Result<(), RequestError> {
     let (history, row_version) = host.records().fetch::<DocumentHistory>(DocumentHistory::key_of(id)).await?.unzip();
     let mut versions = history.unwrap_or_default().versions;
     let manual = version.manual;
@@ -56,7 +57,7 @@ pub async fn save(host: &Host, id: DocumentId, version: DocumentVersion, runs: R
 }
 
 /// Removes the user's text from every version, including one that a crash left unlisted.
-pub async fn erase(host: &Host, id: DocumentId, user: UserId) -> Result<(), Error> {
+pub async fn erase(host: &Host, id: DocumentId, user: UserId) -> Result<(), RequestError> {
     let mut next = 0u64;
     loop {
         let range = Range::all(DocumentVersionRow::key_of(id, 0), VERSIONS_PAGE).from(next.to_be_bytes().to_vec());
@@ -75,10 +76,10 @@ pub async fn erase(host: &Host, id: DocumentId, user: UserId) -> Result<(), Erro
     }
 }
 
-async fn encode(id: DocumentId, revision: u64, runs: Runs) -> Result<DocumentVersionRow, Error> {
+async fn encode(id: DocumentId, revision: u64, runs: Runs) -> Result<DocumentVersionRow, RequestError> {
     blocking(move || Ok(DocumentVersionRow { id, revision, runs: deflate(&to_msgpack(&runs))? })).await
 }
 
-async fn decode(row: DocumentVersionRow) -> Result<Runs, Error> {
+async fn decode(row: DocumentVersionRow) -> Result<Runs, RequestError> {
     blocking(move || from_msgpack::<Runs>(&inflate(&row.runs)?).map_err(internal)).await
 }

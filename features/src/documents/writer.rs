@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::record::DocumentLog;
 use schema::rest::DocumentVersion;
 use schema::{DocumentId, ErrorCode, UserId};
@@ -15,7 +16,7 @@ use super::storage::{Stored, blocking, snapshot_of, write};
 use super::update::TextUpdate;
 use super::usage::Usage;
 use super::versions;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 /// In UTF-16 code units.
 const LENGTH_MAX: u32 = 500_000;
@@ -51,7 +52,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    pub async fn load(host: Host, id: DocumentId, budget: Arc<Semaphore>, usage: Usage) -> Result<Self, Error> {
+    pub async fn load(host: Host, id: DocumentId, budget: Arc<Semaphore>, usage: Usage) -> Result<Self, RequestError> {
         let stored = Stored::read(&host, id).await?;
         blocking(move || {
             let updates = stored.updates()?;
@@ -67,13 +68,16 @@ impl Writer {
         self.log.revision
     }
 
-    pub async fn with<T: Send + 'static>(&self, work: impl FnOnce(&mut Replica) -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
+    pub async fn with<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Replica) -> Result<T, RequestError> + Send + 'static,
+    ) -> Result<T, RequestError> {
         let replica = self.replica.clone();
         blocking(move || work(&mut replica.lock())).await
     }
 
     /// Commits the valid updates with one write. Returns a result for each; a refused update changes nothing.
-    pub async fn edit(&mut self, edits: Vec<(UserId, TextUpdate)>) -> Result<Results, Error> {
+    pub async fn edit(&mut self, edits: Vec<(UserId, TextUpdate)>) -> Result<Results, RequestError> {
         let deletes_much = edits.iter().any(|(_, update)| update.deleted_length() >= LARGE_DELETION);
         if deletes_much || now_ms() >= self.log.edited_since + VERSION_EVERY_MS {
             self.save_version(false).await?;
@@ -85,7 +89,7 @@ impl Writer {
         Ok(results)
     }
 
-    pub async fn replace(&mut self, user: UserId, runs: Runs) -> Result<(), Error> {
+    pub async fn replace(&mut self, user: UserId, runs: Runs) -> Result<(), RequestError> {
         self.save_version(false).await?;
         let replace = move |replica: &mut Replica| {
             let (update, authors) = replica.replacement(runs);
@@ -96,7 +100,7 @@ impl Writer {
     }
 
     /// Removes the user's text from the document, its log and its versions.
-    pub async fn erase(&mut self, user: UserId) -> Result<(), Error> {
+    pub async fn erase(&mut self, user: UserId) -> Result<(), RequestError> {
         let erase = move |replica: &mut Replica| {
             let update = replica.deletion(|author| author == user);
             replica.apply(&update, &[])
@@ -109,7 +113,7 @@ impl Writer {
     }
 
     /// An automatic version is skipped if nothing has changed since the last one.
-    pub async fn save_version(&mut self, manual: bool) -> Result<(), Error> {
+    pub async fn save_version(&mut self, manual: bool) -> Result<(), RequestError> {
         if !manual && self.log.editors.is_empty() {
             return Ok(());
         }
@@ -123,12 +127,12 @@ impl Writer {
     }
 
     /// Ends an editing session with a version and an empty log.
-    pub async fn close(mut self) -> Result<(), Error> {
+    pub async fn close(mut self) -> Result<(), RequestError> {
         self.save_version(false).await?;
         if self.log.updates.is_empty() { Ok(()) } else { self.compact(true).await }
     }
 
-    async fn commit(&mut self, applied: Vec<Applied>) -> Result<(), Error> {
+    async fn commit(&mut self, applied: Vec<Applied>) -> Result<(), RequestError> {
         let log = &mut self.log;
         log.updated_at = now_ms();
         if log.editors.is_empty() {
@@ -148,7 +152,7 @@ impl Writer {
     }
 
     /// Writes the snapshot before it empties the log, so that a crash in between loses nothing.
-    async fn compact(&mut self, enforces_limits: bool) -> Result<(), Error> {
+    async fn compact(&mut self, enforces_limits: bool) -> Result<(), RequestError> {
         let id = self.log.id;
         let (snapshot, state_bytes) = self.with(move |replica| snapshot_of(id, replica)).await?;
         if enforces_limits {
@@ -166,15 +170,15 @@ impl Writer {
         Ok(())
     }
 
-    async fn write_log(&mut self) -> Result<(), Error> {
+    async fn write_log(&mut self) -> Result<(), RequestError> {
         self.log_version = write(&self.host, &self.log, Expect::Version(self.log_version)).await?;
         Ok(())
     }
 }
 
-type Results = Vec<Result<(), Error>>;
+type Results = Vec<Result<(), RequestError>>;
 
-fn apply_edits(replica: &mut Replica, edits: Vec<(UserId, TextUpdate)>) -> Result<(Results, Vec<Applied>), Error> {
+fn apply_edits(replica: &mut Replica, edits: Vec<(UserId, TextUpdate)>) -> Result<(Results, Vec<Applied>), RequestError> {
     let mut results = Vec::new();
     let mut applied = Vec::new();
     let length_before = replica.length();
@@ -186,7 +190,7 @@ fn apply_edits(replica: &mut Replica, edits: Vec<(UserId, TextUpdate)>) -> Resul
         results.push(checked.map(drop));
     }
     if replica.length() > LENGTH_MAX.max(length_before) {
-        return Err(Error::new(ErrorCode::TooLong, format!("a document can have at most {LENGTH_MAX} characters")));
+        return Err(RequestError::new(ErrorCode::TooLong, format!("a document can have at most {LENGTH_MAX} characters")));
     }
     Ok((results, applied))
 }
@@ -195,6 +199,6 @@ fn kib_of(state_bytes: usize) -> usize {
     (state_bytes + LOG_BYTES_MAX) >> 10
 }
 
-fn reserve(budget: Arc<Semaphore>, kib: usize) -> Result<OwnedSemaphorePermit, Error> {
-    budget.try_acquire_many_owned(kib as u32).map_err(|_| Error::new(ErrorCode::Busy, "too many documents are open; retry later"))
+fn reserve(budget: Arc<Semaphore>, kib: usize) -> Result<OwnedSemaphorePermit, RequestError> {
+    budget.try_acquire_many_owned(kib as u32).map_err(|_| RequestError::new(ErrorCode::Busy, "too many documents are open; retry later"))
 }

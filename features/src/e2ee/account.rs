@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{KeyAccount, KeyLogId, PreKeys};
 use schema::{RoomId, UserId};
@@ -9,7 +10,6 @@ use uuid::Uuid;
 
 use super::log::Log;
 use super::{CALLS_AT_ONCE, KeyServer, SIGNAL};
-use crate::Error;
 use crate::jobs::{Handler, Job};
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
@@ -24,15 +24,15 @@ fn empty(user: UserId) -> KeyAccount {
 }
 
 impl KeyServer {
-    pub(super) async fn account(&self, user: UserId) -> Result<KeyAccount, Error> {
+    pub(super) async fn account(&self, user: UserId) -> Result<KeyAccount, RequestError> {
         Ok(rows::load(&self.host, empty(user)).await?)
     }
 
     /// On success, no encrypted room of the user accepts ciphertext for a removed device. Other changes reach a room that the user joined
     /// at the same moment within `RECHECK_DELAY`.
-    pub(super) async fn change_account<F>(&self, user: UserId, change: F) -> Result<(), Error>
+    pub(super) async fn change_account<F>(&self, user: UserId, change: F) -> Result<(), RequestError>
     where
-        F: Fn(&mut KeyAccount) -> Result<(), Error>,
+        F: Fn(&mut KeyAccount) -> Result<(), RequestError>,
     {
         let before = self.account(user).await?;
         let mut after = before.clone();
@@ -44,7 +44,7 @@ impl KeyServer {
                 let identity = account.identity.clone();
                 change(account)?;
                 account.revision += u64::from(devices != account.devices || identity != account.identity);
-                Ok::<_, Error>(())
+                Ok::<_, RequestError>(())
             };
             rows::modify(&self.host, empty(user), revise).await?;
             self.host.signal_user(user, SIGNAL, "");
@@ -52,7 +52,7 @@ impl KeyServer {
         self.settle(user).await
     }
 
-    async fn settle(&self, user: UserId) -> Result<(), Error> {
+    async fn settle(&self, user: UserId) -> Result<(), RequestError> {
         boxed(async move {
             let KeyAccount { revision, announced, retired, .. } = self.account(user).await?;
             if announced < revision {
@@ -92,24 +92,24 @@ impl KeyServer {
     }
 
     /// `announced` must be sorted.
-    async fn announce_to_others(&self, user: UserId, announced: &[RoomId]) -> Result<(), Error> {
+    async fn announce_to_others(&self, user: UserId, announced: &[RoomId]) -> Result<(), RequestError> {
         let mut rooms = self.host.joined_rooms(user).await?;
         rooms.retain(|room| announced.binary_search(room).is_err());
         let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
         in_batches(CALLS_AT_ONCE, calls).await.map(drop)
     }
 
-    async fn announce(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    async fn announce(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         if !self.host.is_encrypted(room).await? {
             return Ok(());
         }
         match self.host.submit_new(UserId::SYSTEM, room, RoomCommand::AnnounceDevices { user }).await {
-            Err(rejected) if rejected.0.code.is_temporary() => Err(rejected.into()),
+            Err(rejected) if rejected.code.is_temporary() => Err(rejected.into()),
             _ => Ok(()),
         }
     }
 
-    pub(super) async fn delete_rows(&self, user: UserId, id: KeyLogId) -> Result<(), Error> {
+    pub(super) async fn delete_rows(&self, user: UserId, id: KeyLogId) -> Result<(), RequestError> {
         if let KeyLogId::Inbox(device) = id {
             self.host.records().delete(PreKeys::key_of(user, device)).await?;
         }

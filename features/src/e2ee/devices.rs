@@ -1,11 +1,11 @@
 //! Registration and removal of encryption devices. Each lives until its login is revoked, or has been expired for [`Login::RETAINED_MS`].
 
+use schema::error::RequestError;
 use schema::record::{KeyAccount, KeyDevice, KeyLogId, Login};
 use schema::rest::RegisterKeyDevice;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 
 use super::{KeyServer, OwnDevice, signed};
-use crate::Error;
 use crate::platform::rows;
 
 const DEVICES_MAX: usize = 100;
@@ -13,7 +13,7 @@ const DEVICES_MAX: usize = 100;
 const DEVICES_PER_LOGIN_MAX: usize = 20;
 
 impl KeyServer {
-    pub async fn register(&self, own: OwnDevice, request: RegisterKeyDevice) -> Result<(), Error> {
+    pub async fn register(&self, own: OwnDevice, request: RegisterKeyDevice) -> Result<(), RequestError> {
         let RegisterKeyDevice { keys, pre_keys } = request;
         signed::check("keys", &keys)?;
         // A trial run, so that a refused device leaves no keys behind.
@@ -28,7 +28,7 @@ impl KeyServer {
         self.change_account(own.user, |account| add(account, own, &keys)).await
     }
 
-    pub async fn remove_device(&self, user: UserId, device: DeviceId) -> Result<(), Error> {
+    pub async fn remove_device(&self, user: UserId, device: DeviceId) -> Result<(), RequestError> {
         let change = |account: &mut KeyAccount| {
             retire(account, |each| each.id == device);
             Ok(())
@@ -44,7 +44,7 @@ impl KeyServer {
     }
 
     /// The account, after the devices of revoked and long expired logins are removed.
-    pub(super) async fn live_account(&self, user: UserId) -> Result<KeyAccount, Error> {
+    pub(super) async fn live_account(&self, user: UserId) -> Result<KeyAccount, RequestError> {
         let account = self.account(user).await?;
         let ended = self.ended_logins(&account).await?;
         if ended.is_empty() {
@@ -58,7 +58,7 @@ impl KeyServer {
         self.account(user).await
     }
 
-    async fn ended_logins(&self, account: &KeyAccount) -> Result<Vec<LoginId>, Error> {
+    async fn ended_logins(&self, account: &KeyAccount) -> Result<Vec<LoginId>, RequestError> {
         let mut logins: Vec<LoginId> = account.devices.iter().map(|device| device.login).collect();
         let keys = logins.iter().map(|login| Login::key_of(account.user, *login)).collect();
         // Devices that may never return must not keep out a new one.
@@ -70,17 +70,17 @@ impl KeyServer {
         Ok(logins)
     }
 
-    pub(super) async fn check_registered(&self, own: OwnDevice) -> Result<(), Error> {
+    pub(super) async fn check_registered(&self, own: OwnDevice) -> Result<(), RequestError> {
         let is_registered = self.account(own.user).await?.devices.iter().any(|device| device.id == own.device && device.login == own.login);
         if is_registered {
             Ok(())
         } else {
-            Err(Error::new(ErrorCode::NotFound, "this login has not registered the device; publish its keys"))
+            Err(RequestError::new(ErrorCode::NotFound, "this login has not registered the device; publish its keys"))
         }
     }
 }
 
-fn add(account: &mut KeyAccount, own: OwnDevice, keys: &str) -> Result<(), Error> {
+fn add(account: &mut KeyAccount, own: OwnDevice, keys: &str) -> Result<(), RequestError> {
     if let Some(known) = account.devices.iter_mut().find(|device| device.id == own.device) {
         known.keys = signed::merge(&known.keys, keys)?;
         known.login = own.login;
@@ -91,7 +91,10 @@ fn add(account: &mut KeyAccount, own: OwnDevice, keys: &str) -> Result<(), Error
         retire(account, |device| device.id == siblings[0]);
     }
     if account.devices.len() >= DEVICES_MAX {
-        return Err(Error::new(ErrorCode::QuotaExceeded, format!("an account has at most {DEVICES_MAX} encryption devices; sign one out")));
+        return Err(RequestError::new(
+            ErrorCode::QuotaExceeded,
+            format!("an account has at most {DEVICES_MAX} encryption devices; sign one out"),
+        ));
     }
     account.retired.retain(|id| *id != KeyLogId::Inbox(own.device));
     account.devices.push(KeyDevice { id: own.device, login: own.login, keys: keys.to_owned() });

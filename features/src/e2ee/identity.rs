@@ -1,11 +1,11 @@
 //! Public keys: queries, cross-signing identities and signatures.
 
+use schema::error::RequestError;
 use schema::record::{KeyAccount, KeyIdentity, VerifiedUsers};
 use schema::rest::{PublicDevice, PutKeyIdentity, UploadSignature, UserKeys};
 use schema::{ErrorCode, UserId};
 
 use super::{CALLS_AT_ONCE, KeyServer, SIGNAL, backup, check_count, signed};
-use crate::Error;
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
 
@@ -15,14 +15,14 @@ const VERIFIED_BYTES_MAX: usize = 640 << 10;
 
 impl KeyServer {
     /// Needs no shared room, because a member must be able to check the messages of one who has left.
-    pub async fn query(&self, caller: UserId, users: Vec<UserId>) -> Result<Vec<UserKeys>, Error> {
+    pub async fn query(&self, caller: UserId, users: Vec<UserId>) -> Result<Vec<UserKeys>, RequestError> {
         check_count("users", users.len(), QUERY_USERS_MAX)?;
         let verified = rows::load(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }).await?;
         let calls: Vec<_> = users.into_iter().map(|user| self.live_account(user)).collect();
         Ok(in_batches(CALLS_AT_ONCE, calls).await?.into_iter().map(|account| public_keys(account, &verified)).collect())
     }
 
-    pub async fn put_identity(&self, user: UserId, request: PutKeyIdentity) -> Result<(), Error> {
+    pub async fn put_identity(&self, user: UserId, request: PutKeyIdentity) -> Result<(), RequestError> {
         let PutKeyIdentity { master, self_signing, user_signing, replace, .. } = request;
         signed::check("master", &master)?;
         signed::check("self_signing", &self_signing)?;
@@ -41,7 +41,7 @@ impl KeyServer {
         self.change_account(user, change).await
     }
 
-    pub async fn add_signature(&self, caller: UserId, request: UploadSignature) -> Result<(), Error> {
+    pub async fn add_signature(&self, caller: UserId, request: UploadSignature) -> Result<(), RequestError> {
         if request.user != caller {
             return self.sign_user(caller, request).await;
         }
@@ -57,9 +57,9 @@ impl KeyServer {
         self.change_account(caller, change).await
     }
 
-    async fn sign_user(&self, caller: UserId, request: UploadSignature) -> Result<(), Error> {
+    async fn sign_user(&self, caller: UserId, request: UploadSignature) -> Result<(), RequestError> {
         if request.device.is_some() {
-            return Err(Error::new(ErrorCode::Forbidden, "only the master key of another user can be signed"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "only the master key of another user can be signed"));
         }
         let identity = self.account(request.user).await?.identity.ok_or(ErrorCode::NotFound)?;
         signed::merge(&identity.master, &request.signed)?;
@@ -67,7 +67,7 @@ impl KeyServer {
             verified.signatures.retain(|(user, _)| *user != request.user);
             verified.signatures.push((request.user, request.signed.clone()));
             let fits = verified.signatures.iter().map(|(_, text)| text.len()).sum::<usize>() <= VERIFIED_BYTES_MAX;
-            if fits { Ok(()) } else { Err(Error::new(ErrorCode::QuotaExceeded, "you have verified the maximum number of users")) }
+            if fits { Ok(()) } else { Err(RequestError::new(ErrorCode::QuotaExceeded, "you have verified the maximum number of users")) }
         };
         rows::modify(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }, change).await?;
         self.host.signal_user(caller, SIGNAL, "");

@@ -1,17 +1,17 @@
 //! The to-device inbox, which carries room keys and verification messages.
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::KeyLogId;
 use schema::rest::{DeviceAddress, DeviceInbox, DeviceMessage, SendToDevices, SentToDevices};
 
 use super::log::{Entry, check_entry};
 use super::writer::Change;
 use super::{ADDRESSES_MAX, CALLS_AT_ONCE, KeyServer, OwnDevice, SIGNAL, check_count};
-use crate::Error;
 use crate::platform::batches::in_batches;
 
 impl KeyServer {
-    pub async fn send(&self, caller: UserId, request: SendToDevices) -> Result<SentToDevices, Error> {
+    pub async fn send(&self, caller: UserId, request: SendToDevices) -> Result<SentToDevices, RequestError> {
         let SendToDevices { id, room, messages } = request;
         check_count("messages", messages.len(), ADDRESSES_MAX)?;
         messages.iter().try_for_each(|message| check_entry(&id, &message.data))?;
@@ -25,7 +25,7 @@ impl KeyServer {
     }
 
     /// Returns the address if its inbox is full.
-    async fn deliver(&self, sender: UserId, request: &str, message: DeviceMessage) -> Result<Option<DeviceAddress>, Error> {
+    async fn deliver(&self, sender: UserId, request: &str, message: DeviceMessage) -> Result<Option<DeviceAddress>, RequestError> {
         let DeviceMessage { to, data } = message;
         let entry = Entry { sender, request: request.to_owned(), data };
         if !self.inboxes.change(to.user, to.device, Change::Append(entry)).await? {
@@ -35,13 +35,13 @@ impl KeyServer {
         Ok(None)
     }
 
-    pub async fn inbox(&self, own: OwnDevice) -> Result<DeviceInbox, Error> {
+    pub async fn inbox(&self, own: OwnDevice) -> Result<DeviceInbox, RequestError> {
         self.check_registered(own).await?;
         let (messages, more) = self.log(own.user, KeyLogId::Inbox(own.device)).read(0).await?;
         Ok(DeviceInbox { messages, more, counts: self.pre_key_counts(own).await? })
     }
 
-    pub async fn acknowledge(&self, own: OwnDevice, seq: u64) -> Result<(), Error> {
+    pub async fn acknowledge(&self, own: OwnDevice, seq: u64) -> Result<(), RequestError> {
         self.check_registered(own).await?;
         let deleted = self.log(own.user, KeyLogId::Inbox(own.device)).delete_segments(seq).await?;
         self.inboxes.change(own.user, own.device, Change::Trim { seq, deleted }).await.map(drop)

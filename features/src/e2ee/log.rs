@@ -6,15 +6,16 @@
 use std::collections::BTreeMap;
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::{KeyLog, KeyLogId, KeyLogSegment, Record};
 use schema::rest::KeyLogEntry;
 use serde::{Deserialize, Serialize};
 use store::{Expect, RecordsExt};
 
 use super::{CALLS_AT_ONCE, check_bytes, keep_last};
+use crate::Host;
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 const ENTRY_BYTES_MAX: usize = 32 << 10;
 /// The least that an entry counts for, which bounds the number of entries and the size of the index.
@@ -46,19 +47,19 @@ pub struct Log<'a> {
     pub id: KeyLogId,
 }
 
-pub fn check_entry(request: &str, data: &str) -> Result<(), Error> {
+pub fn check_entry(request: &str, data: &str) -> Result<(), RequestError> {
     check_bytes("id", request, REQUEST_ID_BYTES_MAX)?;
     check_bytes("data", data, ENTRY_BYTES_MAX)
 }
 
 impl Log<'_> {
     /// Returns `false` if the entry exceeds the quota.
-    pub async fn append(self, entry: Entry, quota: Quota) -> Result<bool, Error> {
+    pub async fn append(self, entry: Entry, quota: Quota) -> Result<bool, RequestError> {
         Ok(self.append_all(&[entry], quota).await?[0])
     }
 
     /// Like `append` for each entry, with one write. The caller must limit the entries to [`batch_len`].
-    pub async fn append_all(self, entries: &[Entry], quota: Quota) -> Result<Vec<bool>, Error> {
+    pub async fn append_all(self, entries: &[Entry], quota: Quota) -> Result<Vec<bool>, RequestError> {
         let append = |stored: Option<KeyLog>| async move {
             let mut head = stored.unwrap_or_else(|| self.empty());
             // Split before the batch, because a segment must hold committed entries only.
@@ -72,13 +73,13 @@ impl Log<'_> {
                 self.host.records().store(&segment, Expect::Any).await?;
             }
             keep_last(&mut head.requests, REQUESTS_REMEMBERED);
-            Ok::<_, Error>((Some(head), accepted))
+            Ok::<_, RequestError>((Some(head), accepted))
         };
         rows::transact(self.host.records(), self.empty().key(), append).await
     }
 
     /// A page of the unacknowledged entries after the seq, and whether more follow.
-    pub async fn read(self, after: u64) -> Result<(Vec<KeyLogEntry>, bool), Error> {
+    pub async fn read(self, after: u64) -> Result<(Vec<KeyLogEntry>, bool), RequestError> {
         let head = rows::load(self.host, self.empty()).await?;
         let after = after.max(head.acknowledged);
         let mut entries = Vec::new();
@@ -103,7 +104,7 @@ impl Log<'_> {
     }
 
     /// Completes the deletion of the entries up to and including `seq`. `deleted` is the result of `delete_segments(seq)`.
-    pub async fn trim(self, seq: u64, deleted: u64) -> Result<(), Error> {
+    pub async fn trim(self, seq: u64, deleted: u64) -> Result<(), RequestError> {
         let change = |head: &mut KeyLog| {
             head.acknowledged = head.acknowledged.max(seq.min(head.last));
             head.segments.retain(|(last, _)| *last > deleted);
@@ -113,19 +114,19 @@ impl Log<'_> {
         rows::modify(self.host, self.empty(), change).await
     }
 
-    pub async fn delete(self) -> Result<(), Error> {
+    pub async fn delete(self) -> Result<(), RequestError> {
         self.delete_segments(u64::MAX).await?;
         Ok(self.host.records().delete(KeyLog::key_of(self.user, self.id)).await?)
     }
 
     /// Returns the last seq of the last deleted segment.
-    pub async fn delete_segments(self, up_to: u64) -> Result<u64, Error> {
+    pub async fn delete_segments(self, up_to: u64) -> Result<u64, RequestError> {
         let head = rows::load(self.host, self.empty()).await?;
         let calls: Vec<_> = head.segments.iter().filter(|(last, _)| *last <= up_to).map(|(last, _)| self.delete_segment(*last)).collect();
         Ok(in_batches(CALLS_AT_ONCE, calls).await?.pop().unwrap_or(0))
     }
 
-    async fn delete_segment(self, last: u64) -> Result<u64, Error> {
+    async fn delete_segment(self, last: u64) -> Result<u64, RequestError> {
         self.host.records().delete(KeyLogSegment::key_of(self.user, self.id, last)).await?;
         Ok(last)
     }

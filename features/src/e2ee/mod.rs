@@ -18,10 +18,11 @@ mod writer;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
+use schema::error::RequestError;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use tokio::task::JoinSet;
 
-use crate::{Error, Host, jobs};
+use crate::{Host, jobs};
 
 const CALLS_AT_ONCE: usize = 16;
 /// Tells a user's connections to synchronise. The data is the id of the device concerned, or empty for all.
@@ -52,13 +53,13 @@ impl KeyServer {
     }
 }
 
-fn check_bytes(field: &str, value: &str, max: usize) -> Result<(), Error> {
+fn check_bytes(field: &str, value: &str, max: usize) -> Result<(), RequestError> {
     let code = if value.is_empty() { ErrorCode::BadRequest } else { ErrorCode::TooLong };
-    if (1..=max).contains(&value.len()) { Ok(()) } else { Err(Error::new(code, format!("`{field}` must have 1 to {max} bytes"))) }
+    if (1..=max).contains(&value.len()) { Ok(()) } else { Err(RequestError::new(code, format!("`{field}` must have 1 to {max} bytes"))) }
 }
 
-fn check_count(field: &str, count: usize, max: usize) -> Result<(), Error> {
-    if count <= max { Ok(()) } else { Err(Error::new(ErrorCode::TooLong, format!("`{field}` must have at most {max} entries"))) }
+fn check_count(field: &str, count: usize, max: usize) -> Result<(), RequestError> {
+    if count <= max { Ok(()) } else { Err(RequestError::new(ErrorCode::TooLong, format!("`{field}` must have at most {max} entries"))) }
 }
 
 fn keep_last<T>(items: &mut Vec<T>, count: usize) {

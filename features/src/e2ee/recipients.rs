@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::rest::{DeviceAddress, RoomRecipients};
 use schema::{DeviceId, RoomId, UserId};
 
 use super::{CALLS_AT_ONCE, KeyServer};
-use crate::Error;
 use crate::integrations::validate;
 use crate::platform::batches::in_batches;
 
 impl KeyServer {
     /// The head is read first, so any change that the list misses has a later seq.
-    pub async fn recipients(&self, caller: UserId, room: RoomId) -> Result<RoomRecipients, Error> {
+    pub async fn recipients(&self, caller: UserId, room: RoomId) -> Result<RoomRecipients, RequestError> {
         let room = self.host.room_for(caller, room).await?;
         let view = room.view().await?;
         validate::require(view.encrypted_since.is_some(), "this room is not end-to-end encrypted")?;
@@ -27,7 +27,7 @@ impl KeyServer {
         caller: UserId,
         room: Option<RoomId>,
         addresses: &[DeviceAddress],
-    ) -> Result<BTreeSet<(UserId, DeviceId)>, Error> {
+    ) -> Result<BTreeSet<(UserId, DeviceId)>, RequestError> {
         let wanted: BTreeSet<(UserId, DeviceId)> = addresses.iter().map(|address| (address.user, address.device)).collect();
         validate::require(wanted.len() == addresses.len(), "a request must name each device once")?;
         let mut others: Vec<UserId> = wanted.iter().map(|(user, _)| *user).filter(|user| *user != caller).collect();
@@ -45,7 +45,7 @@ impl KeyServer {
         Ok(devices.filter(|device| wanted.contains(device)).collect())
     }
 
-    async fn share_room(&self, caller: UserId, room: Option<RoomId>, users: &[UserId]) -> Result<Vec<bool>, Error> {
+    async fn share_room(&self, caller: UserId, room: Option<RoomId>, users: &[UserId]) -> Result<Vec<bool>, RequestError> {
         if users.is_empty() {
             return Ok(Vec::new());
         }
@@ -67,11 +67,11 @@ impl KeyServer {
         Ok(shared)
     }
 
-    async fn is_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>) -> Result<bool, Error> {
+    async fn is_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>) -> Result<bool, RequestError> {
         Ok(!rooms.is_empty() && self.host.routed_rooms_of(user).await?.iter().flatten().any(|room| rooms.contains(room)))
     }
 
-    async fn confirm_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>, is_known: bool) -> Result<bool, Error> {
+    async fn confirm_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>, is_known: bool) -> Result<bool, RequestError> {
         Ok(is_known || self.host.all_rooms_of(user).await?.iter().any(|room| rooms.contains(room)))
     }
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::check_bytes;
-use crate::Error;
 
 pub const BYTES_MAX: usize = 8 << 10;
 
@@ -21,22 +21,22 @@ struct Signed {
     other: Map<String, Value>,
 }
 
-fn parse(field: &str, text: &str) -> Result<Signed, Error> {
+fn parse(field: &str, text: &str) -> Result<Signed, RequestError> {
     check_bytes(field, text, BYTES_MAX)?;
     serde_json::from_str(text)
-        .map_err(|_| Error::new(ErrorCode::BadRequest, format!("`{field}` must be a JSON object with `keys` and `signatures`")))
+        .map_err(|_| RequestError::new(ErrorCode::BadRequest, format!("`{field}` must be a JSON object with `keys` and `signatures`")))
 }
 
-pub fn check(field: &str, text: &str) -> Result<(), Error> {
+pub fn check(field: &str, text: &str) -> Result<(), RequestError> {
     parse(field, text).map(drop)
 }
 
 /// `stored` with the signatures of `update` added. Errors: `IdConflict` if their keys differ.
-pub fn merge(stored: &str, update: &str) -> Result<String, Error> {
+pub fn merge(stored: &str, update: &str) -> Result<String, RequestError> {
     let mut merged = parse("keys", stored)?;
     let update = parse("signed", update)?;
     if merged.keys != update.keys {
-        return Err(Error::new(ErrorCode::IdConflict, "different keys are already published; query them"));
+        return Err(RequestError::new(ErrorCode::IdConflict, "different keys are already published; query them"));
     }
     let before = merged.signatures.clone();
     for (signer, signatures) in update.signatures {
@@ -46,5 +46,5 @@ pub fn merge(stored: &str, update: &str) -> Result<String, Error> {
         return Ok(stored.to_owned());
     }
     let text = serde_json::to_string(&merged).ok().filter(|text| text.len() <= BYTES_MAX);
-    text.ok_or_else(|| Error::new(ErrorCode::QuotaExceeded, "this key has too many signatures"))
+    text.ok_or_else(|| RequestError::new(ErrorCode::QuotaExceeded, "this key has too many signatures"))
 }

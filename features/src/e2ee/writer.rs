@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::record::KeyLogId;
 use schema::{DeviceId, ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use super::log::{Entry, Log, Quota, batch_len};
-use crate::{Caller, Error, Host, RoomService};
+use crate::{Caller, Host, RoomService};
 
 /// One sender cannot fill an inbox and so keep out the keys of others.
 const QUOTA: Quota = Quota { total: 32 << 20, per_sender: 4 << 20 };
@@ -31,7 +32,7 @@ pub enum Change {
     },
 }
 
-type PendingAppend = (Entry, oneshot::Sender<Result<bool, Error>>);
+type PendingAppend = (Entry, oneshot::Sender<Result<bool, RequestError>>);
 
 #[derive(Default)]
 struct Inbox {
@@ -52,7 +53,7 @@ impl InboxWriter {
     }
 
     /// Returns `false` if an entry exceeds the quota.
-    pub async fn change(&self, user: UserId, device: DeviceId, change: Change) -> Result<bool, Error> {
+    pub async fn change(&self, user: UserId, device: DeviceId, change: Change) -> Result<bool, RequestError> {
         let request = (device, change);
         // The user's ID only selects a slot; no such room exists.
         if let Ok(is_stored) = self.host.rpc::<Self>(user, RoomId(user.0), &request).await {
@@ -76,7 +77,7 @@ impl RoomService for InboxWriter {
     type Request = (DeviceId, Change);
     type Response = bool;
 
-    async fn handle(self: Arc<Self>, caller: Caller, (device, change): Self::Request) -> Result<bool, Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, (device, change): Self::Request) -> Result<bool, RequestError> {
         if caller.from_client {
             return Err(ErrorCode::Forbidden.into());
         }
@@ -94,7 +95,7 @@ impl RoomService for InboxWriter {
 
 impl Inbox {
     /// The request that gets the lock also writes the entries of those that wait. It must not be cancelled.
-    async fn append(&self, log: Log<'_>, entry: Entry) -> Result<bool, Error> {
+    async fn append(&self, log: Log<'_>, entry: Entry) -> Result<bool, RequestError> {
         let (reply, mut result) = oneshot::channel();
         self.waiting.lock().push_back((entry, reply));
         let _writing = self.writing.lock().await;
@@ -107,12 +108,12 @@ impl Inbox {
             let (entries, replies) = self.take_batch();
             let stored = log.append_all(&entries, QUOTA).await;
             for (index, reply) in replies.into_iter().enumerate() {
-                let _ = reply.send(stored.as_ref().map(|stored| stored[index]).map_err(Error::clone));
+                let _ = reply.send(stored.as_ref().map(|stored| stored[index]).map_err(RequestError::clone));
             }
         }
     }
 
-    fn take_batch(&self) -> (Vec<Entry>, Vec<oneshot::Sender<Result<bool, Error>>>) {
+    fn take_batch(&self) -> (Vec<Entry>, Vec<oneshot::Sender<Result<bool, RequestError>>>) {
         let mut waiting = self.waiting.lock();
         let count = batch_len(waiting.iter().map(|(entry, _)| entry));
         waiting.drain(..count).unzip()

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Counter, counter};
+use schema::error::RequestError;
 use schema::id::is_canary_id;
 use schema::record::{EngagementRow, Record};
 use schema::rest::{EngagementDay, EngagementSummary};
@@ -22,7 +23,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::platform::host::{BatchListener, CommitListener};
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 pub use active::ActiveUserTracker;
 
@@ -92,7 +93,7 @@ impl Engagement {
         days.retain(|day, _| day + DAYS > today());
     }
 
-    pub async fn summary(&self) -> Result<EngagementSummary, Error> {
+    pub async fn summary(&self) -> Result<EngagementSummary, RequestError> {
         self.save().await;
         let active = self.users.counts().await?;
         let today = today();

@@ -7,25 +7,29 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use media::storage::{Claim, Storage};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::record::Installation;
 use store::{Records, RecordsExt};
 use uuid::Uuid;
 
 use super::Files;
 use super::health::{PROBE_EVERY, storage_failure};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 /// How long a running installation has to contest a claim.
 const CONTEST_MS: u64 = PROBE_EVERY.as_millis() as u64 * 3 / 2;
 
 impl Files {
     /// Errors: `Unavailable` while the storage is not the installation's, or another one may be using it.
-    pub(super) async fn storage_for_deletion(&self) -> Result<&Storage, Error> {
+    pub(super) async fn storage_for_deletion(&self) -> Result<&Storage, RequestError> {
         let storage = self.own_storage().await?;
         if let Some(claim) = own_claim(self.0.host.records(), storage).await.map_err(storage_failure)? {
             require_uncontested(&claim).map_err(storage_failure)?;
             if now_ms() < claim.written_at + CONTEST_MS {
-                return Err(Error::new(ErrorCode::Unavailable, "deletions wait for up to a minute after a restore into used file storage"));
+                return Err(RequestError::new(
+                    ErrorCode::Unavailable,
+                    "deletions wait for up to a minute after a restore into used file storage",
+                ));
             }
         }
         Ok(storage)

@@ -6,11 +6,11 @@ use base64::engine::general_purpose::STANDARD;
 use media::picture::{self, Fit, Header, Picture, Preview};
 use media::{location, sniff};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::record::{AssetScope, FileRecord, FileRendition, FileState};
 
 use super::rows::all_parts;
 use super::{Files, conversion};
-use crate::Error;
 use crate::platform::host::Meter;
 
 pub(super) const PLAIN_TYPE: &str = "application/octet-stream";
@@ -20,7 +20,7 @@ const ID3_TAGS_MAX: usize = 4;
 
 impl Files {
     /// Does nothing unless all bytes have arrived. Reads call it too, because a node can die between the last byte and this step.
-    pub async fn finish(&self, file: FileRecord) -> Result<FileRecord, Error> {
+    pub async fn finish(&self, file: FileRecord) -> Result<FileRecord, RequestError> {
         if file.state != FileState::Uploading || file.size() < file.upload_length {
             return Ok(file);
         }
@@ -32,7 +32,7 @@ impl Files {
         }
     }
 
-    async fn inspect(&self, file: &FileRecord) -> Result<FileRecord, Error> {
+    async fn inspect(&self, file: &FileRecord) -> Result<FileRecord, RequestError> {
         let head = self.read_to_vec(file, 0..sniff::HEAD_BYTES).await?;
         let mut content_type = self.detect_type(file, &head).await?;
         if content_type.starts_with("image/") {
@@ -44,7 +44,7 @@ impl Files {
             content_type = PLAIN_TYPE;
         }
         if file.asset.is_some() {
-            return Err(Error::new(ErrorCode::BadRequest, "the image cannot be read; use a JPEG, PNG, WebP or GIF file"));
+            return Err(RequestError::new(ErrorCode::BadRequest, "the image cannot be read; use a JPEG, PNG, WebP or GIF file"));
         }
         let mut image = None;
         if !file.exact && location::is_supported(&head) {
@@ -74,7 +74,7 @@ impl Files {
     }
 
     /// ID3 tags usually precede MP3, but recorders also put them before other audio.
-    async fn detect_type(&self, file: &FileRecord, head: &[u8]) -> Result<&'static str, Error> {
+    async fn detect_type(&self, file: &FileRecord, head: &[u8]) -> Result<&'static str, RequestError> {
         let mut start = 0;
         let mut untagged = head.to_vec();
         for _ in 0..ID3_TAGS_MAX {
@@ -87,7 +87,7 @@ impl Files {
     }
 
     /// `None` if the file is not usable as an image.
-    async fn finish_image(&self, file: &FileRecord, content_type: &str) -> Result<Option<FileRecord>, Error> {
+    async fn finish_image(&self, file: &FileRecord, content_type: &str) -> Result<Option<FileRecord>, RequestError> {
         if file.size() > picture::FILE_BYTES_MAX {
             return Ok(None);
         }
@@ -101,8 +101,8 @@ impl Files {
         let input = self.read_to_vec(file, 0..file.size()).await?;
         // The thread owns the permit, because it keeps running if the request is cancelled.
         let decoded = tokio::task::spawn_blocking(move || (meter.measure(|| process(input)), permit)).await;
-        let (processed, permit) = decoded.map_err(|_| Error::new(ErrorCode::BadRequest, "the image is damaged"))?;
-        let processed = processed.map_err(|excess| Error::new(ErrorCode::TooLong, excess.to_string()))?;
+        let (processed, permit) = decoded.map_err(|_| RequestError::new(ErrorCode::BadRequest, "the image is damaged"))?;
+        let processed = processed.map_err(|excess| RequestError::new(ErrorCode::TooLong, excess.to_string()))?;
         let Some(Picture { stripped, preview }) = processed else { return Ok(None) };
         let animated = stripped.frames > 1;
         let mut ready = FileRecord { state: FileState::Ready, content_type: content_type.into(), animated, ..file.clone() };
@@ -130,7 +130,7 @@ impl Files {
         Ok(Some(self.await_photo(ready, photo).await))
     }
 
-    async fn commit_image(&self, file: &FileRecord, ready: &FileRecord) -> Result<FileRecord, Error> {
+    async fn commit_image(&self, file: &FileRecord, ready: &FileRecord) -> Result<FileRecord, RequestError> {
         let touched: Vec<_> = all_parts(file).chain(all_parts(ready)).collect();
         let replace = |current: &mut FileRecord| {
             if current.state == FileState::Uploading {
@@ -141,7 +141,7 @@ impl Files {
     }
 
     /// Stores the preview's content and describes it in `file`, which the caller commits.
-    pub(super) async fn write_preview(&self, file: &mut FileRecord, preview: Preview) -> Result<(), Error> {
+    pub(super) async fn write_preview(&self, file: &mut FileRecord, preview: Preview) -> Result<(), RequestError> {
         let parts = self.write_parts(file.id, preview.bytes).await?;
         file.preview = Some(FileRendition { content_type: preview.content_type.into(), parts });
         file.dimensions = Some((preview.width, preview.height));

@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use media::storage::{PartName, Storage};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{FileRecord, FileState, KnownStorage};
 use store::{Expect, Records, RecordsExt};
@@ -16,7 +17,6 @@ use uuid::Uuid;
 
 use super::check::RecordPages;
 use super::{Files, claims, is_archive, telemetry};
-use crate::Error;
 use crate::outbound::shorten_s3_error;
 use crate::platform::host::tick;
 
@@ -56,13 +56,13 @@ impl Files {
     }
 
     /// Errors: `Forbidden` without file storage, `Unavailable` if it is not the installation's or failed its last probe.
-    pub async fn require_storage(&self) -> Result<(), Error> {
+    pub async fn require_storage(&self) -> Result<(), RequestError> {
         self.own_storage().await?;
         self.0.fault.check().map_err(|_| unavailable())
     }
 
     /// The storage, for an upload or a deletion. It costs one read from the store and one from the storage.
-    pub(super) async fn own_storage(&self) -> Result<&Storage, Error> {
+    pub(super) async fn own_storage(&self) -> Result<&Storage, RequestError> {
         let storage = self.storage()?;
         verify(self.0.host.records(), storage).await.map_err(storage_failure)?;
         Ok(storage)
@@ -98,16 +98,16 @@ impl Files {
     }
 }
 
-pub(super) fn storage_failure(error: anyhow::Error) -> Error {
-    error.downcast::<store::Error>().map(Error::from).unwrap_or_else(|error| {
+pub(super) fn storage_failure(error: anyhow::Error) -> RequestError {
+    error.downcast::<store::Error>().map(RequestError::from).unwrap_or_else(|error| {
         tracing::warn!(error = shorten_s3_error(&format!("{error:#}")), "file storage failed");
         telemetry::errors("unavailable").increment(1);
         unavailable()
     })
 }
 
-pub(super) fn unavailable() -> Error {
-    Error::new(ErrorCode::Unavailable, "file storage is unavailable; retry later")
+pub(super) fn unavailable() -> RequestError {
+    RequestError::new(ErrorCode::Unavailable, "file storage is unavailable; retry later")
 }
 
 /// Whether the storage is recorded as the installation's. `None` if no storage is.

@@ -8,6 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use schema::authz::Action;
 use schema::content::Attachment;
+use schema::error::RequestError;
 use schema::record::{FileRecord, FileRendition, FileState};
 use schema::rest::{CurrentMessage, FileInfo};
 use schema::{ErrorCode, FileId, UserId};
@@ -15,7 +16,7 @@ use serde::Deserialize;
 
 use super::finish::PLAIN_TYPE;
 use super::{ByteStream, Files, storage_error};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 /// Pictures and emoji appear on every screen, so their links are cached for longer.
 const ASSET_LINK_S: u64 = 24 * 3600;
@@ -43,7 +44,7 @@ pub struct Content {
 
 impl Content {
     /// Errors: `NotFound` if the file lacks the variant.
-    pub(crate) fn of(file: FileRecord, variant: Variant) -> Result<Self, Error> {
+    pub(crate) fn of(file: FileRecord, variant: Variant) -> Result<Self, RequestError> {
         let rendition = match variant {
             Variant::Original => Some(FileRendition { content_type: file.content_type, parts: file.parts }),
             Variant::Preview => file.preview,
@@ -62,7 +63,7 @@ impl Content {
 
 impl Files {
     /// Checks that the user is a member of the file's room, or else its owner.
-    pub async fn info(&self, user: UserId, id: FileId) -> Result<FileInfo, Error> {
+    pub async fn info(&self, user: UserId, id: FileId) -> Result<FileInfo, RequestError> {
         let file = self.record(id).await?.ok_or(ErrorCode::NotFound)?;
         match file.room {
             Some(room) => self.0.host.authorize(user, room, Action::Read).await?,
@@ -74,12 +75,12 @@ impl Files {
     }
 
     /// A message can name any file, so only those of its own room count.
-    pub(crate) async fn attached_to(&self, message: &CurrentMessage) -> Result<Vec<FileInfo>, Error> {
+    pub(crate) async fn attached_to(&self, message: &CurrentMessage) -> Result<Vec<FileInfo>, RequestError> {
         let ids: Vec<FileId> = message.attachments.iter().map(|attachment| attachment.id).collect();
         Ok(self.all_ready(&ids).await?.iter().filter(|file| file.room == Some(message.room)).map(|file| self.describe(file)).collect())
     }
 
-    pub async fn download_url(&self, file: FileId) -> Result<String, Error> {
+    pub async fn download_url(&self, file: FileId) -> Result<String, RequestError> {
         Ok(self.describe(&self.ready(file).await?.ok_or(ErrorCode::NotFound)?).url)
     }
 
@@ -118,18 +119,18 @@ impl Files {
     }
 
     /// Checks a link. `expires` is Unix time in seconds.
-    pub async fn resolve(&self, id: FileId, variant: Variant, expires: u64, signature: &str) -> Result<Content, Error> {
+    pub async fn resolve(&self, id: FileId, variant: Variant, expires: u64, signature: &str) -> Result<Content, RequestError> {
         let signature = URL_SAFE_NO_PAD.decode(signature).unwrap_or_default();
         let is_signed = hmac::verify(&self.0.link_key, unsigned_link(id, variant, expires).as_bytes(), &signature).is_ok();
         if !is_signed || expires <= now_ms() / 1000 {
-            return Err(Error::new(ErrorCode::Forbidden, "the link is invalid or has expired; request a new one"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "the link is invalid or has expired; request a new one"));
         }
         let file = self.ready(id).await?.ok_or(ErrorCode::NotFound)?;
         Content::of(file, variant)
     }
 
     /// Reads the first block before it returns, so that an outage gives an error status instead of a broken body.
-    pub async fn open(&self, content: &Content, range: Range<u64>) -> Result<ByteStream, Error> {
+    pub async fn open(&self, content: &Content, range: Range<u64>) -> Result<ByteStream, RequestError> {
         let file = content.file;
         let mut blocks = self.storage()?.read(file.0, &content.parts, range).fuse();
         let first = match blocks.try_next().await {
@@ -143,7 +144,7 @@ impl Files {
     }
 
     /// A file that was deleted during the download, or an archive that a backup left out, is no fault of the storage.
-    async fn read_failed(self, file: FileId, error: std::io::Error) -> Error {
+    async fn read_failed(self, file: FileId, error: std::io::Error) -> RequestError {
         if error.kind() != std::io::ErrorKind::NotFound {
             return storage_error(file, error);
         }

@@ -4,19 +4,19 @@ use futures_util::TryStreamExt;
 use media::location::{self, Findings, Patches, ScanError};
 use media::picture::Header;
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::record::{FileRecord, FileState};
 use tokio::runtime::Handle;
 
 use super::rows::Part;
 use super::{Files, storage_error};
-use crate::Error;
 
 /// Files share this many locks, which also limits how many are processed at once.
 pub(super) const LOCKS: usize = 16;
 
 impl Files {
     /// Returns the current record, and the header if the file is an image.
-    pub(super) async fn remove_location(&self, file: &FileRecord) -> Result<(FileRecord, Option<Header>), Error> {
+    pub(super) async fn remove_location(&self, file: &FileRecord) -> Result<(FileRecord, Option<Header>), RequestError> {
         let files = self.clone();
         let id = file.id;
         let lock = self.0.location_locks[id.0.as_u128() as usize % LOCKS].clone().lock_owned().await;
@@ -33,7 +33,7 @@ impl Files {
         task.await.map_err(|_| ErrorCode::Unavailable)?
     }
 
-    pub(super) async fn find_location(&self, file: &FileRecord) -> Result<Findings, Error> {
+    pub(super) async fn find_location(&self, file: &FileRecord) -> Result<Findings, RequestError> {
         let storage = self.storage()?.clone();
         let runtime = Handle::current();
         let id = file.id;
@@ -44,12 +44,12 @@ impl Files {
         let scanned = tokio::task::spawn_blocking(move || location::scan(size, &mut read)).await.map_err(|_| ErrorCode::Unavailable)?;
         scanned.map_err(|error| match error {
             ScanError::Read(error) => storage_error(id, error),
-            ScanError::TooComplex => Error::new(ErrorCode::TooLong, error.to_string()),
+            ScanError::TooComplex => RequestError::new(ErrorCode::TooLong, error.to_string()),
         })
     }
 
     /// Replaces all affected parts in one write, because a second scan could miss the rest of a half-erased structure.
-    async fn patch(&self, file: FileRecord, patches: &Patches) -> Result<FileRecord, Error> {
+    async fn patch(&self, file: FileRecord, patches: &Patches) -> Result<FileRecord, RequestError> {
         let mut parts = Vec::new();
         let written = self.write_patched(&file, patches, &mut parts).await;
         if parts == file.parts {
@@ -64,7 +64,7 @@ impl Files {
         written.and(self.commit(file.id, &[&file.parts[..], &parts].concat(), replace).await)
     }
 
-    pub(super) async fn write_patched(&self, file: &FileRecord, patches: &Patches, parts: &mut Vec<Part>) -> Result<(), Error> {
+    pub(super) async fn write_patched(&self, file: &FileRecord, patches: &Patches, parts: &mut Vec<Part>) -> Result<(), RequestError> {
         let mut start = 0;
         for &part in &file.parts {
             let end = start + u64::from(part.1);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use media::{location, sniff};
+use schema::error::RequestError;
 use schema::level::Capability;
 use schema::record::{FileRecord, FileState, LocationBackfill};
 use schema::timing::Backoff;
@@ -13,8 +14,8 @@ use uuid::Uuid;
 use super::check::RecordPages;
 use super::{Files, is_archive};
 use crate::jobs::{self, Handler, Job};
+use crate::now_ms;
 use crate::platform::SERVER;
-use crate::{Error, now_ms};
 
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Every release has stripped all metadata from the images that it stored under these types.
@@ -75,7 +76,7 @@ impl Backfill {
         Ok(true)
     }
 
-    async fn remove_location(&self, id: FileId) -> Result<(), Error> {
+    async fn remove_location(&self, id: FileId) -> Result<(), RequestError> {
         let files = &self.0;
         let Some(file) = files.ready(id).await? else { return Ok(()) };
         if !location::is_supported(&files.read_to_vec(&file, 0..sniff::HEAD_BYTES).await?) {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{ERASURE_STAMP, FileBucket, FileRecord, FileState, MessageFiles, Record};
 use schema::rest::{SharedFile, SharedFiles};
@@ -10,7 +11,6 @@ use schema::{ErrorCode, Event, EventBody, FileId, RoomId, UserId};
 use store::{Range, RecordsExt, Write};
 
 use super::Files;
-use crate::Error;
 use crate::feed::Consumer;
 
 /// Later messages still show the file, but do not keep it.
@@ -30,7 +30,7 @@ impl Tracker {
         Self { files, unhandled: Cache::new(UNHANDLED_MAX) }
     }
 
-    async fn delete(&self, room: RoomId, from: u64, to: u64) -> Result<(), Error> {
+    async fn delete(&self, room: RoomId, from: u64, to: u64) -> Result<(), RequestError> {
         for seq in from..=to {
             if let Some((author, ids)) = self.unhandled.get(&(room, seq)) {
                 self.files.attach(room, seq, author, &ids).await?;
@@ -101,19 +101,19 @@ pub fn attached(event: &Event) -> Vec<FileId> {
 
 impl Files {
     /// Marks the room as having files and returns its head.
-    pub(super) async fn track(&self, room: RoomId) -> Result<u64, Error> {
+    pub(super) async fn track(&self, room: RoomId) -> Result<u64, RequestError> {
         let head = self.0.host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
         self.0.host.records().put_many(vec![Write::put(&FileBucket::of(room, head), 1)]).await?;
         Ok(head)
     }
 
     /// Whether a file was ever uploaded to the room.
-    pub(crate) async fn is_used_in(&self, room: RoomId) -> Result<bool, Error> {
+    pub(crate) async fn is_used_in(&self, room: RoomId) -> Result<bool, RequestError> {
         Ok(!self.0.host.records().scan(Range::all(FileBucket::of(room, 0).key(), 1)).await?.is_empty())
     }
 
     /// The file, if the message carries it and its author uploaded it to the room. A message can name any file.
-    pub(crate) async fn uploaded_for(&self, message: &Event, id: FileId) -> Result<Option<FileRecord>, Error> {
+    pub(crate) async fn uploaded_for(&self, message: &Event, id: FileId) -> Result<Option<FileRecord>, RequestError> {
         if !attached(message).contains(&id) {
             return Ok(None);
         }
@@ -121,7 +121,7 @@ impl Files {
     }
 
     /// Only files that the author uploaded to this room count. Nobody can therefore keep or remove another user's file.
-    pub(super) async fn attach(&self, room: RoomId, seq: u64, author: UserId, ids: &[FileId]) -> Result<(), Error> {
+    pub(super) async fn attach(&self, room: RoomId, seq: u64, author: UserId, ids: &[FileId]) -> Result<(), RequestError> {
         boxed(async move {
             let records = self.0.host.records();
             let mut files = Vec::new();
@@ -151,7 +151,7 @@ impl Files {
         .await
     }
 
-    async fn detach_range(&self, room: RoomId, mut from: u64, to: u64) -> Result<(), Error> {
+    async fn detach_range(&self, room: RoomId, mut from: u64, to: u64) -> Result<(), RequestError> {
         while from <= to {
             let end = (to + 1).min(FileBucket::of(room, from).first_seq + FileBucket::SEQS);
             let range = Range::all(MessageFiles::key_of(room, from), (end - from) as usize)
@@ -165,7 +165,7 @@ impl Files {
         Ok(())
     }
 
-    async fn detach(&self, row: &MessageFiles) -> Result<(), Error> {
+    async fn detach(&self, row: &MessageFiles) -> Result<(), RequestError> {
         for &id in &row.files {
             let release = |file: &mut FileRecord| {
                 file.messages.retain(|message| *message != row.seq);
@@ -184,7 +184,7 @@ impl Files {
     }
 
     /// The files of up to `limit` messages before the given seq, newest first.
-    pub async fn list(&self, room: RoomId, before: u64, limit: usize) -> Result<SharedFiles, Error> {
+    pub async fn list(&self, room: RoomId, before: u64, limit: usize) -> Result<SharedFiles, RequestError> {
         let records = self.0.host.records();
         let end = before.to_be_bytes().to_vec();
         let buckets = Range::all(FileBucket::of(room, 0).key(), BUCKETS_MAX).to(end.clone()).newest_first();

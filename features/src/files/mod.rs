@@ -40,6 +40,7 @@ use futures_util::FutureExt;
 pub use media::picture::Vips;
 pub use media::storage::{Bucket, ByteStream, PartName, Storage};
 pub use media::video::Ffmpeg;
+use schema::error::RequestError;
 use schema::{ErrorCode, FileId};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
@@ -56,7 +57,7 @@ pub use upload::{Destination, NewUpload, is_archive};
 
 use crate::platform::fault::Fault;
 use crate::platform::shares::FairSemaphore;
-use crate::{Error, Host, feed, jobs};
+use crate::{Host, feed, jobs};
 
 pub struct Settings {
     /// `None` in a cluster without shared storage.
@@ -134,14 +135,14 @@ impl Files {
         self.0.settings.file_bytes_max
     }
 
-    fn storage(&self) -> Result<&Storage, Error> {
+    fn storage(&self) -> Result<&Storage, RequestError> {
         let missing = "this cluster has no file storage; the operator must set `files.s3_bucket` or a shared `files.dir`";
-        self.0.settings.storage.as_ref().ok_or_else(|| Error::new(ErrorCode::Forbidden, missing))
+        self.0.settings.storage.as_ref().ok_or_else(|| RequestError::new(ErrorCode::Forbidden, missing))
     }
 }
 
 /// Logs the cause, which may name paths and hosts, and returns what the caller may see.
-fn storage_error(file: FileId, error: io::Error) -> Error {
+fn storage_error(file: FileId, error: io::Error) -> RequestError {
     tracing::warn!(%file, error = crate::outbound::shorten_s3_error(&error.to_string()), "file storage failed");
     let kind = match error.kind() {
         io::ErrorKind::NotFound => "missing",
@@ -151,7 +152,7 @@ fn storage_error(file: FileId, error: io::Error) -> Error {
     };
     telemetry::errors(kind).increment(1);
     match error.kind() {
-        io::ErrorKind::StorageFull => Error::new(ErrorCode::ReadOnly, "the server has no disk space for this file"),
+        io::ErrorKind::StorageFull => RequestError::new(ErrorCode::ReadOnly, "the server has no disk space for this file"),
         _ => health::unavailable(),
     }
 }

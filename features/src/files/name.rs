@@ -1,14 +1,13 @@
 //! Pure. Validates file names, so that a name is safe to display and to use as one path segment.
 
 use schema::ErrorCode;
-
-use crate::Error;
+use schema::error::RequestError;
 
 const CHARACTERS_MAX: usize = 255;
 
-pub fn validate(name: &str) -> Result<String, Error> {
+pub fn validate(name: &str) -> Result<String, RequestError> {
     let name = name.trim();
-    let invalid = |rule: &str| Err(Error::new(ErrorCode::BadRequest, format!("the file name {rule}")));
+    let invalid = |rule: &str| Err(RequestError::new(ErrorCode::BadRequest, format!("the file name {rule}")));
     if name.trim_matches('.').is_empty() || name.chars().count() > CHARACTERS_MAX {
         return invalid("must have 1 to 255 characters, and not only dots");
     }

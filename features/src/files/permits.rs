@@ -1,9 +1,9 @@
 //! Limits concurrent uploads on a node, since each buffers up to one part.
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::{ErrorCode, UserId};
 
-use crate::Error;
 use crate::platform::shares::{Share, Shares, Tenant};
 
 const TENANT_MAX: usize = 128;
@@ -28,12 +28,15 @@ impl Default for UploadPermits {
 }
 
 impl UploadPermits {
-    pub fn acquire(&self, user: UserId, tenant: Tenant) -> Result<Permit<'_>, Error> {
+    pub fn acquire(&self, user: UserId, tenant: Tenant) -> Result<Permit<'_>, RequestError> {
         let mut owners = self.owners.lock();
         if owners.iter().filter(|owner| **owner == user).count() >= USER_MAX {
-            return Err(Error::new(ErrorCode::RateLimited, format!("at most {USER_MAX} of your uploads can run at once; retry later")));
+            return Err(RequestError::new(
+                ErrorCode::RateLimited,
+                format!("at most {USER_MAX} of your uploads can run at once; retry later"),
+            ));
         }
-        let full = || Error::new(ErrorCode::Busy, "too many uploads are in flight; retry later");
+        let full = || RequestError::new(ErrorCode::Busy, "too many uploads are in flight; retry later");
         let share = self.shares.try_acquire(tenant).ok_or_else(full)?;
         owners.push(user);
         Ok(Permit { permits: self, owner: user, _share: share })

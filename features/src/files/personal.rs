@@ -1,16 +1,16 @@
 //! Files in data exports, account erasure and room deletion.
 
+use schema::error::RequestError;
 use schema::record::{AssetScope, FileRecord};
 use schema::{FileId, RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::{Files, is_archive};
-use crate::Error;
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 
 impl Files {
     /// The user's finished files and pictures, oldest first, without export archives.
-    pub async fn owned_by(&self, user: UserId) -> Result<Vec<FileRecord>, Error> {
+    pub async fn owned_by(&self, user: UserId) -> Result<Vec<FileRecord>, RequestError> {
         let ids: Vec<FileId> = self.owned(user).await?.into_iter().map(|(id, _)| id).filter(|id| !is_archive(id.0)).collect();
         let mut files = self.all_ready(&ids).await?;
         files.sort_by_key(|file| file.created_at);

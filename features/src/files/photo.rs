@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use media::picture::{Colour, Converted, Header, Vips};
 use schema::FileId;
+use schema::error::RequestError;
 use schema::record::{FileRecord, FileRendition, FileState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
@@ -18,7 +19,6 @@ use super::Files;
 use super::conversion::{add_preview, encode, is_wanted};
 use super::rows::all_parts;
 use super::scratch::INPUT;
-use crate::Error;
 use crate::platform::shares::FairPermit;
 
 const IMAGE_BYTES_MAX: u64 = 512 << 20;
@@ -50,7 +50,7 @@ impl Photo {
 
 impl Files {
     /// Must precede the commit that makes the file ready. `None` if there is nothing that this node can convert.
-    pub(super) async fn schedule_photo(&self, file: &FileRecord, header: Option<Header>) -> Result<Option<Photo>, Error> {
+    pub(super) async fn schedule_photo(&self, file: &FileRecord, header: Option<Header>) -> Result<Option<Photo>, RequestError> {
         let Some(header) = header.filter(|_| self.0.vips.is_some() && file.size() <= IMAGE_BYTES_MAX) else { return Ok(None) };
         let Header { content_type, width, height, animated, colour, .. } = header;
         let colour = colour.map(|colour| (colour.primaries, colour.transfer));

@@ -1,25 +1,25 @@
 //! Counts files towards the storage quota.
 
+use schema::error::RequestError;
 use schema::rest::StorageUsage;
 use schema::{ErrorCode, FileId, UserId};
 
 use super::Files;
-use crate::Error;
 use crate::platform::storage_quota::{self, ITEMS_MAX, Item};
 
 impl Files {
-    pub async fn usage(&self, user: UserId) -> Result<StorageUsage, Error> {
+    pub async fn usage(&self, user: UserId) -> Result<StorageUsage, RequestError> {
         let used_bytes = storage_quota::total(&self.0.host, user).await?.bytes;
         Ok(StorageUsage { used_bytes, quota_bytes: self.0.settings.user_bytes_max, file_bytes_max: self.file_bytes_max() })
     }
 
     /// Includes the items of documents, which have no file record.
-    pub(super) async fn owned(&self, user: UserId) -> Result<Vec<Item>, Error> {
+    pub(super) async fn owned(&self, user: UserId) -> Result<Vec<Item>, RequestError> {
         storage_quota::items(&self.0.host, user).await
     }
 
     /// Adds the file first and checks afterwards, so that concurrent uploads see each other. `None` exempts it from the quota.
-    pub(super) async fn reserve(&self, user: UserId, id: FileId, bytes: Option<u64>) -> Result<(), Error> {
+    pub(super) async fn reserve(&self, user: UserId, id: FileId, bytes: Option<u64>) -> Result<(), RequestError> {
         storage_quota::add_file(&self.0.host, user, id, bytes.unwrap_or(0)).await?;
         let Some(bytes) = bytes else { return Ok(()) };
         let used = storage_quota::total(&self.0.host, user).await?;
@@ -32,10 +32,10 @@ impl Files {
             return Ok(());
         };
         self.release(user, id).await?;
-        Err(Error::new(ErrorCode::QuotaExceeded, format!("{reason}; delete documents, file versions or messages with files")))
+        Err(RequestError::new(ErrorCode::QuotaExceeded, format!("{reason}; delete documents, file versions or messages with files")))
     }
 
-    pub(super) async fn release(&self, user: UserId, id: FileId) -> Result<(), Error> {
+    pub(super) async fn release(&self, user: UserId, id: FileId) -> Result<(), RequestError> {
         Ok(storage_quota::remove_file(&self.0.host, user, id).await?)
     }
 }

@@ -1,5 +1,6 @@
 //! Removes files on request, and uploads that were never posted once they expire.
 
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{FileRecord, FileState};
 use schema::{ErrorCode, FileId, RoomId, UserId};
@@ -8,7 +9,6 @@ use uuid::Uuid;
 use super::messages::attached;
 use super::rows::part_ids;
 use super::{Files, storage_error};
-use crate::Error;
 use crate::jobs::{Handler, Job};
 
 const SCAN_PAGE: u64 = 200;
@@ -18,7 +18,7 @@ const ORPHAN_AGE_MS: u64 = 3_600_000;
 
 impl Files {
     /// Idempotent. On success the content is gone from storage.
-    pub async fn remove(&self, file: FileId) -> Result<(), Error> {
+    pub async fn remove(&self, file: FileId) -> Result<(), RequestError> {
         boxed(async move {
             self.update(file, |record| record.state = FileState::Removing).await?;
             let Some(record) = self.record(file).await? else { return Ok(()) };
@@ -36,7 +36,7 @@ impl Files {
     }
 
     /// Makes the file inaccessible at once. If storage is down, a job deletes the content later.
-    pub(super) async fn discard(&self, id: FileId, owner: UserId) -> Result<(), Error> {
+    pub(super) async fn discard(&self, id: FileId, owner: UserId) -> Result<(), RequestError> {
         boxed(async move {
             self.update(id, |file| file.state = FileState::Removing).await?;
             if self.remove(id).await.is_err() {
@@ -48,7 +48,7 @@ impl Files {
     }
 
     /// Checks that the user owns the upload and has not used it.
-    pub async fn cancel(&self, user: UserId, id: FileId) -> Result<(), Error> {
+    pub async fn cancel(&self, user: UserId, id: FileId) -> Result<(), RequestError> {
         self.own_upload(user, id).await?;
         let unless_used = |file: &mut FileRecord| {
             if file.messages.is_empty() && file.versions.is_empty() {
@@ -56,18 +56,21 @@ impl Files {
             }
         };
         if self.update(id, unless_used).await?.is_some() {
-            return Err(Error::new(ErrorCode::Forbidden, "the file is part of a message or of the room's folder; delete it there instead"));
+            return Err(RequestError::new(
+                ErrorCode::Forbidden,
+                "the file is part of a message or of the room's folder; delete it there instead",
+            ));
         }
         self.discard(id, user).await
     }
 
-    pub(super) async fn schedule_expiry(&self, id: FileId, owner: UserId, due: u64) -> Result<(), Error> {
+    pub(super) async fn schedule_expiry(&self, id: FileId, owner: UserId, due: u64) -> Result<(), RequestError> {
         self.0.expiry_jobs.schedule(due, [*id.as_bytes(), *owner.as_bytes()].concat().into()).await?;
         Ok(())
     }
 
     /// Looks for the file's message in history, because the feed may be behind. Returns whether it reached the room's head.
-    pub(super) async fn find_message(&self, file: &FileRecord, room: RoomId) -> Result<bool, Error> {
+    pub(super) async fn find_message(&self, file: &FileRecord, room: RoomId) -> Result<bool, RequestError> {
         let host = &self.0.host;
         host.read_barrier(room).await?;
         let head = host.room(room).await?.map_or(0, |view| view.head);

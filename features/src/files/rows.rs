@@ -6,12 +6,12 @@ use std::time::Instant;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use media::storage::PartName;
+use schema::error::RequestError;
 use schema::record::{FileRecord, FileState, Record};
 use schema::{ErrorCode, FileId};
 use store::RecordsExt;
 
 use super::{ByteStream, Files, storage_error, telemetry};
-use crate::Error;
 use crate::platform::batches::in_batches;
 
 pub(super) const PART_BYTES: usize = 4 << 20;
@@ -20,27 +20,31 @@ pub(super) const PART_BYTES: usize = 4 << 20;
 pub(super) type Part = (u64, u32);
 
 impl Files {
-    pub(super) async fn record(&self, id: FileId) -> Result<Option<FileRecord>, Error> {
+    pub(super) async fn record(&self, id: FileId) -> Result<Option<FileRecord>, RequestError> {
         Ok(self.0.host.records().fetch::<FileRecord>(FileRecord::key_of(id)).await?.map(|(file, _)| file))
     }
 
-    pub(super) async fn ready(&self, id: FileId) -> Result<Option<FileRecord>, Error> {
+    pub(super) async fn ready(&self, id: FileId) -> Result<Option<FileRecord>, RequestError> {
         Ok(self.record(id).await?.filter(|file| file.state == FileState::Ready))
     }
 
     /// The files among `ids` that are ready, in the same order.
-    pub(super) async fn all_ready(&self, ids: &[FileId]) -> Result<Vec<FileRecord>, Error> {
+    pub(super) async fn all_ready(&self, ids: &[FileId]) -> Result<Vec<FileRecord>, RequestError> {
         let reads: Vec<_> = ids.iter().map(|id| self.ready(*id)).collect();
         Ok(in_batches(16, reads).await?.into_iter().flatten().collect())
     }
 
     /// Changes a row, which starts as `empty`, and returns it as it was before and after. `change` runs again after a conflict.
-    pub(super) async fn modify<R: Record + Clone + PartialEq>(&self, empty: R, change: impl Fn(&mut R) + Send) -> Result<(R, R), Error> {
+    pub(super) async fn modify<R: Record + Clone + PartialEq>(
+        &self,
+        empty: R,
+        change: impl Fn(&mut R) + Send,
+    ) -> Result<(R, R), RequestError> {
         Ok(crate::platform::rows::edit(&self.0.host, empty, change).await?)
     }
 
     /// Returns the changed record, or `None` if the file is gone or being removed.
-    pub(super) async fn update(&self, id: FileId, change: impl Fn(&mut FileRecord) + Send) -> Result<Option<FileRecord>, Error> {
+    pub(super) async fn update(&self, id: FileId, change: impl Fn(&mut FileRecord) + Send) -> Result<Option<FileRecord>, RequestError> {
         let missing = FileRecord { id, state: FileState::Removing, ..FileRecord::default() };
         let unless_removed = move |file: &mut FileRecord| {
             if file.state != FileState::Removing {
@@ -52,7 +56,12 @@ impl Files {
     }
 
     /// Updates the record, then deletes those of `parts` that it does not name: the replaced ones, or the new ones after a lost race.
-    pub(super) async fn commit(&self, id: FileId, parts: &[Part], change: impl Fn(&mut FileRecord) + Send) -> Result<FileRecord, Error> {
+    pub(super) async fn commit(
+        &self,
+        id: FileId,
+        parts: &[Part],
+        change: impl Fn(&mut FileRecord) + Send,
+    ) -> Result<FileRecord, RequestError> {
         let storage = self.storage()?;
         let Some(file) = self.update(id, change).await? else {
             self.storage_for_deletion().await?.delete_file(id.0).await.map_err(|error| storage_error(id, error))?;
@@ -67,7 +76,7 @@ impl Files {
         Ok(file)
     }
 
-    pub(super) async fn write_parts(&self, id: FileId, content: Vec<u8>) -> Result<Vec<Part>, Error> {
+    pub(super) async fn write_parts(&self, id: FileId, content: Vec<u8>) -> Result<Vec<Part>, RequestError> {
         let mut rest = Bytes::from(content);
         let mut parts = Vec::new();
         while !rest.is_empty() {
@@ -85,7 +94,7 @@ impl Files {
         Ok(parts)
     }
 
-    pub(super) async fn read_to_vec(&self, file: &FileRecord, range: Range<u64>) -> Result<Vec<u8>, Error> {
+    pub(super) async fn read_to_vec(&self, file: &FileRecord, range: Range<u64>) -> Result<Vec<u8>, RequestError> {
         let mut content = Vec::with_capacity((range.end - range.start) as usize);
         let mut blocks = self.storage()?.read(file.id.0, &file.parts, range);
         while let Some(block) = blocks.try_next().await.map_err(|error| storage_error(file.id, error))? {

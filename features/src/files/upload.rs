@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use schema::content::Attachment;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{AssetScope, FileRecord, FileState};
 use schema::{ErrorCode, FileId, RoomId, UserId};
@@ -12,7 +13,7 @@ use uuid::Uuid;
 
 use super::rows::PART_BYTES;
 use super::{ByteStream, Files, name, storage_error};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 /// A shorter last part is rewritten together with the next bytes, which bounds the number of parts.
 const SHORT_PART_BYTES: u32 = 1 << 20;
@@ -48,14 +49,14 @@ pub fn is_archive(file: Uuid) -> bool {
 
 impl Files {
     /// Stores a whole file. After a failure nothing of it remains.
-    pub async fn upload(&self, new: NewUpload<'_>, body: ByteStream) -> Result<FileRecord, Error> {
+    pub async fn upload(&self, new: NewUpload<'_>, body: ByteStream) -> Result<FileRecord, RequestError> {
         boxed(async move {
             let file = self.create(new).await?;
             let id = file.id;
             let owner = file.owner;
             let error = match self.append(file, 0, body).await {
                 Ok(file) if file.state == FileState::Ready => return Ok(file),
-                Ok(_) => Error::new(ErrorCode::BadRequest, "the content is shorter than its declared length"),
+                Ok(_) => RequestError::new(ErrorCode::BadRequest, "the content is shorter than its declared length"),
                 Err(error) => error,
             };
             self.discard(id, owner).await?;
@@ -65,18 +66,18 @@ impl Files {
     }
 
     /// The owner must post the attachment in the room before the upload expires.
-    pub async fn import(&self, owner: UserId, room: RoomId, name: &str, length: u64, body: ByteStream) -> Result<Attachment, Error> {
+    pub async fn import(&self, owner: UserId, room: RoomId, name: &str, length: u64, body: ByteStream) -> Result<Attachment, RequestError> {
         let file = self.upload(NewUpload { owner, destination: Destination::Room(room), name, declared_type: "", length }, body).await?;
         Ok(self.describe(&file).attachment)
     }
 
     /// Gives an imported file the date of its message.
-    pub(crate) async fn backdate(&self, id: FileId, at: u64) -> Result<(), Error> {
+    pub(crate) async fn backdate(&self, id: FileId, at: u64) -> Result<(), RequestError> {
         self.update(id, move |file| file.created_at = at).await.map(drop)
     }
 
     /// Whether the author of an imported message has uploaded the file to its room. Unless it is posted already, it gets the date `at`.
-    pub(crate) async fn accept_imported(&self, id: FileId, room: RoomId, author: UserId, at: u64) -> Result<bool, Error> {
+    pub(crate) async fn accept_imported(&self, id: FileId, room: RoomId, author: UserId, at: u64) -> Result<bool, RequestError> {
         let Some(file) = self.ready(id).await?.filter(|file| file.room == Some(room) && file.owner == author) else { return Ok(false) };
         if file.messages.is_empty() {
             self.backdate(id, at).await?;
@@ -84,12 +85,19 @@ impl Files {
         Ok(true)
     }
 
-    pub async fn store_archive(&self, owner: UserId, name: &str, length: u64, body: ByteStream, expires_at: u64) -> Result<FileId, Error> {
+    pub async fn store_archive(
+        &self,
+        owner: UserId,
+        name: &str,
+        length: u64,
+        body: ByteStream,
+        expires_at: u64,
+    ) -> Result<FileId, RequestError> {
         let destination = Destination::Archive { expires_at };
         Ok(self.upload(NewUpload { owner, destination, name, declared_type: "", length }, body).await?.id)
     }
 
-    pub async fn create(&self, new: NewUpload<'_>) -> Result<FileRecord, Error> {
+    pub async fn create(&self, new: NewUpload<'_>) -> Result<FileRecord, RequestError> {
         let NewUpload { owner, destination, length, .. } = new;
         let name = name::validate(new.name)?;
         let created_at = now_ms();
@@ -105,7 +113,7 @@ impl Files {
             Destination::Archive { expires_at } => (file.id, due, limit) = (FileId(Uuid::new_v8(rand::random())), expires_at, u64::MAX),
         }
         if length > limit {
-            return Err(Error::new(ErrorCode::TooLong, format!("the file has {length} bytes; the limit is {limit}")));
+            return Err(RequestError::new(ErrorCode::TooLong, format!("the file has {length} bytes; the limit is {limit}")));
         }
         storage.check_space(length).map_err(|error| storage_error(file.id, error))?;
         file.expires_at = Some(due);
@@ -116,7 +124,7 @@ impl Files {
     }
 
     /// An upload as only its owner may see it.
-    pub async fn own_upload(&self, user: UserId, id: FileId) -> Result<FileRecord, Error> {
+    pub async fn own_upload(&self, user: UserId, id: FileId) -> Result<FileRecord, RequestError> {
         let is_own = |file: &FileRecord| file.owner == user && file.room.is_some() && file.state != FileState::Removing;
         Ok(self.record(id).await?.filter(is_own).ok_or(ErrorCode::NotFound)?)
     }
@@ -127,7 +135,7 @@ impl Files {
     }
 
     /// Appends the body at `offset` and finishes the file if it is complete. If the body breaks off, what arrived is kept.
-    pub async fn append(&self, mut file: FileRecord, mut offset: u64, mut body: ByteStream) -> Result<FileRecord, Error> {
+    pub async fn append(&self, mut file: FileRecord, mut offset: u64, mut body: ByteStream) -> Result<FileRecord, RequestError> {
         boxed(async move {
             if offset != Self::offset(&file) {
                 return Err(offset_mismatch(&file));
@@ -144,7 +152,7 @@ impl Files {
                 };
                 offset += bytes.len() as u64;
                 if offset > file.upload_length {
-                    return Err(Error::new(ErrorCode::TooLong, "the content is longer than its declared length"));
+                    return Err(RequestError::new(ErrorCode::TooLong, "the content is longer than its declared length"));
                 }
                 if buffer.len() + bytes.len() > PART_BYTES || flushed.elapsed() > FLUSH_INTERVAL {
                     file = self.flush(file, std::mem::take(&mut buffer)).await?;
@@ -157,14 +165,14 @@ impl Files {
             };
             let file = self.flush(file, buffer).await?;
             if is_interrupted {
-                return Err(Error::new(ErrorCode::OutOfOrder, "the request body broke off or stalled; resume the upload"));
+                return Err(RequestError::new(ErrorCode::OutOfOrder, "the request body broke off or stalled; resume the upload"));
             }
             self.finish(file).await
         })
         .await
     }
 
-    async fn flush(&self, file: FileRecord, mut buffer: Vec<u8>) -> Result<FileRecord, Error> {
+    async fn flush(&self, file: FileRecord, mut buffer: Vec<u8>) -> Result<FileRecord, RequestError> {
         if buffer.is_empty() {
             return Ok(file);
         }
@@ -187,6 +195,6 @@ impl Files {
     }
 }
 
-fn offset_mismatch(file: &FileRecord) -> Error {
-    Error::new(ErrorCode::OutOfOrder, format!("the upload is at offset {}; continue from there", Files::offset(file)))
+fn offset_mismatch(file: &FileRecord) -> RequestError {
+    RequestError::new(ErrorCode::OutOfOrder, format!("the upload is at offset {}; continue from there", Files::offset(file)))
 }

@@ -4,15 +4,16 @@
 
 use std::collections::HashSet;
 
+use schema::error::RequestError;
 use schema::record::{Record, StoredSections};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
 
+use crate::Host;
 use crate::integrations::validate::require;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::rows;
 use crate::sections::empty;
-use crate::{Error, Host};
 
 const SIGNAL: &str = "hidden";
 const HIDDEN_MAX: usize = 2_000;
@@ -39,7 +40,7 @@ impl HiddenRooms {
     /// Does nothing if the room has a message after the ordinal `seen`.
     ///
     /// Errors: `not_found`, `bad_request`, `quota_exceeded`.
-    pub async fn hide(&self, user: UserId, room: RoomId, seen: Option<u64>) -> Result<(), Error> {
+    pub async fn hide(&self, user: UserId, room: RoomId, seen: Option<u64>) -> Result<(), RequestError> {
         let view = self.host.room_for(user, room).await?.view().await?;
         require(view.kind != RoomKind::Workspace, "a workspace is not in the inbox, so it cannot be hidden")?;
         let ordinal = seen.unwrap_or(view.ordinal);
@@ -57,14 +58,14 @@ impl HiddenRooms {
         Ok(())
     }
 
-    pub async fn unhide(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    pub async fn unhide(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         rows::edit(&self.host, empty(user), |row| row.extra.hidden.retain(|(other, _)| *other != room)).await?;
         self.host.signal_user(user, SIGNAL, room.to_string());
         Ok(())
     }
 
     /// The entries of rooms that have a later message or that the user has left, if it is time to drop them.
-    async fn ended(&self, user: UserId) -> Result<HashSet<Entry>, Error> {
+    async fn ended(&self, user: UserId) -> Result<HashSet<Entry>, RequestError> {
         let hidden = self.list(user).await?;
         if hidden.is_empty() || !hidden.len().is_multiple_of(PRUNE_EVERY) {
             return Ok(HashSet::new());
@@ -76,13 +77,13 @@ impl HiddenRooms {
 }
 
 /// An ordinal only rises, so that a delayed request cannot undo a later one.
-fn insert(hidden: &mut Vec<Entry>, (room, ordinal): Entry) -> Result<(), Error> {
+fn insert(hidden: &mut Vec<Entry>, (room, ordinal): Entry) -> Result<(), RequestError> {
     if let Some((_, hidden_at)) = hidden.iter_mut().find(|(other, _)| *other == room) {
         *hidden_at = ordinal.max(*hidden_at);
         return Ok(());
     }
     if hidden.len() >= HIDDEN_MAX {
-        return Err(Error::new(
+        return Err(RequestError::new(
             ErrorCode::QuotaExceeded,
             format!("you already have {HIDDEN_MAX} hidden rooms; unhide or leave some first"),
         ));

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
+use schema::error::RequestError;
 use schema::{RoomId, UserId};
 
 use super::HiddenRooms;
+use crate::Host;
 use crate::platform::host::RoomSelection;
 use crate::server_api::normalize_labels;
-use crate::{Error, Host};
 
 pub struct Selection {
     host: Host,
@@ -20,7 +21,7 @@ pub struct Selection {
 
 impl Selection {
     /// `labels` are separated by commas. It selects either the hidden rooms or the others. Errors: `bad_request` for invalid labels.
-    pub async fn load(host: &Host, user: UserId, labels: &str, lists_hidden: bool) -> Result<Self, Error> {
+    pub async fn load(host: &Host, user: UserId, labels: &str, lists_hidden: bool) -> Result<Self, RequestError> {
         let labels = normalize_labels(labels.split_terminator(',').map(str::to_owned).collect())?;
         let hidden = HiddenRooms::new(host.clone()).list(user).await?.into_iter().collect();
         Ok(Self { host: host.clone(), labels, hidden, lists_hidden })

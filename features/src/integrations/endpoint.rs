@@ -67,7 +67,7 @@ impl Endpoint<'_> {
         let request = tokio::time::timeout(self.timeout, outbound.prepare(Method::POST, self.url))
             .await
             .map_err(|_| Failure::new("the request timed out"))?
-            .map_err(|error| Failure::new(error.detail))?
+            .map_err(|error| Failure::new(error.message))?
             .timeout(self.timeout)
             .header(header::CONTENT_TYPE, "application/json")
             .header("webhook-id", id)
@@ -85,5 +85,5 @@ impl Endpoint<'_> {
 }
 
 pub async fn read_body(response: Response) -> Result<Bytes, Failure> {
-    outbound::read_limited(response, RESPONSE_BYTES_MAX).await.map_err(|error| Failure::new(error.detail))
+    outbound::read_limited(response, RESPONSE_BYTES_MAX).await.map_err(|error| Failure::new(error.message))
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::record::ManagedAccount;
 use schema::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
@@ -10,9 +11,9 @@ use store::RecordsExt;
 use store::memory::Bounds;
 use tokio::time::Instant;
 
+use crate::Host;
 use crate::platform::cache::Expiring;
 use crate::tenants::{Tenants, split_issuer};
-use crate::{Error, Host};
 
 /// Bounds how long a node misses a newly linked identity, or names an erased user.
 const LIFETIME: Duration = Duration::from_secs(60);
@@ -67,12 +68,12 @@ impl ExternalIds {
     }
 
     /// The tenant that created the room, and within which its external id is unique. The room must exist.
-    pub async fn room_tenant(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+    pub async fn room_tenant(&self, room: RoomId) -> Result<Option<RoomId>, RequestError> {
         Ok(self.tenants.creator_of(room).await?)
     }
 
     /// Adds the user's fields and `room_tenant` to a payload.
-    pub async fn complete(&self, data: &mut Value, user: UserId, room: RoomId) -> Result<(), Error> {
+    pub async fn complete(&self, data: &mut Value, user: UserId, room: RoomId) -> Result<(), RequestError> {
         self.get(user).await?.add_to(data);
         // A client can name a room that does not exist yet.
         if self.tenants.of_room(room).await?.is_some()

@@ -4,13 +4,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, FullWebhookRecord, WebhookRecord};
 use schema::{IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
 
 use super::external_ids::ExternalIds;
+use crate::Host;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 const TOPIC: &str = "integrations";
 /// For the changes of offline commands, which send no notice.
@@ -60,12 +61,12 @@ impl Registry {
     }
 
     /// Must follow every write. This node uses the change once the call returns, and the others shortly after.
-    pub(crate) async fn publish(&self) -> Result<(), Error> {
+    pub(crate) async fn publish(&self) -> Result<(), RequestError> {
         self.host.broadcast(TOPIC, "");
         self.reload().await
     }
 
-    pub async fn reload(&self) -> Result<(), Error> {
+    pub async fn reload(&self) -> Result<(), RequestError> {
         let _reloading = self.reloading.lock().await;
         let (keys, webhooks, before_send, bots, commands) = tokio::try_join!(
             rows::list::<ApiKeyRecord>(&self.host, ApiKeyRecord::partition()),

@@ -3,21 +3,20 @@
 use aws_lc_rs::hmac;
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use schema::error::RequestError;
 use schema::{ErrorCode, IntegrationId};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::Error;
-
 const SIGNING_PREFIX: &str = "whsec_";
 
-fn random() -> Result<[u8; 32], Error> {
+fn random() -> Result<[u8; 32], RequestError> {
     let mut bytes = [0; 32];
     aws_lc_rs::rand::fill(&mut bytes).map_err(|_| ErrorCode::Internal)?;
     Ok(bytes)
 }
 
-pub fn bearer(prefix: &str) -> Result<String, Error> {
+pub fn bearer(prefix: &str) -> Result<String, RequestError> {
     Ok(format!("{prefix}{}", URL_SAFE_NO_PAD.encode(random()?)))
 }
 
@@ -27,7 +26,7 @@ pub fn identify(secret: &str) -> (IntegrationId, [u8; 32]) {
     (IntegrationId(Uuid::new_v8(std::array::from_fn(|index| hash[index]))), hash)
 }
 
-pub fn signing() -> Result<String, Error> {
+pub fn signing() -> Result<String, RequestError> {
     Ok(format!("{SIGNING_PREFIX}{}", STANDARD.encode(random()?)))
 }
 

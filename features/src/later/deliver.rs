@@ -8,9 +8,9 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::error::{Reason, RequestError};
 use schema::event::Message;
 use schema::record::{Installation, Restored, StoredScheduled};
-use schema::refusal::Reason;
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
@@ -19,7 +19,7 @@ use super::{Scheduled, hold, timer};
 use crate::jobs::{Handler, Job};
 use crate::platform::{credentials, rows};
 use crate::webhooks::Verdict;
-use crate::{Error, derive_cmid, now_ms};
+use crate::{derive_cmid, now_ms};
 
 const POSTPONE_MS: u64 = 1_000;
 const OVERDUE_AT_RESTORE: &str = "the server was restored from a backup, and this message may have been sent, changed or cancelled since; \
@@ -61,7 +61,7 @@ impl Handler for Scheduled {
 
 impl Scheduled {
     /// Sends the user's messages that are due by `until`, in order within each room. After an error it must be called again.
-    pub async fn send_due(&self, user: UserId, until: u64) -> Result<(), Error> {
+    pub async fn send_due(&self, user: UserId, until: u64) -> Result<(), RequestError> {
         let mut stalled = Vec::<RoomId>::new();
         let mut outcome = Ok(());
         let mut held_since = None;
@@ -85,19 +85,19 @@ impl Scheduled {
         timer::postpone(&self.queue, user, until, hold::recheck_after_ms(now.saturating_sub(since))).await
     }
 
-    async fn next_due(&self, user: UserId, until: u64, stalled: &[RoomId]) -> Result<Option<ScheduledMessage>, Error> {
+    async fn next_due(&self, user: UserId, until: u64, stalled: &[RoomId]) -> Result<Option<ScheduledMessage>, RequestError> {
         let mut messages = self.list(user).await?.messages.into_iter();
         Ok(messages.find(|message| message.at <= until && message.state != ScheduledState::Failed && !stalled.contains(&message.room)))
     }
 
-    async fn deliver(&self, user: UserId, message: &ScheduledMessage) -> Result<Attempt, Error> {
+    async fn deliver(&self, user: UserId, message: &ScheduledMessage) -> Result<Attempt, RequestError> {
         let refusal = match self.post(user, message).await {
             Ok(Attempt::Posted) => None,
             Ok(attempt) => return Ok(attempt),
             // An earlier attempt may have succeeded before the author, the files or the hook's answer changed.
             Err(_) if self.is_posted(user, message).await? => None,
             Err(error) if error.code.is_temporary() => return Err(error),
-            Err(Error { code, detail }) => Some(ScheduledFailure { code, detail }),
+            Err(error) => Some(ScheduledFailure::from(error)),
         };
         let attempt = if refusal.is_some() { Attempt::Dropped } else { Attempt::Posted };
         if refusal.is_some() {
@@ -114,16 +114,16 @@ impl Scheduled {
     }
 
     /// The room applies roles, sanctions and content rules.
-    async fn post(&self, user: UserId, message: &ScheduledMessage) -> Result<Attempt, Error> {
+    async fn post(&self, user: UserId, message: &ScheduledMessage) -> Result<Attempt, RequestError> {
         if self.host.is_disabled(user).await? || self.host.is_erased(user).await? {
-            return Err(Error::new(ErrorCode::Forbidden, "your account was disabled at the scheduled time"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "your account was disabled at the scheduled time"));
         }
         let recovery = credentials::recovery(self.host.records(), user).await?;
         if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.extra.grant(message.id)) {
-            return Err(Error::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
+            return Err(RequestError::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
         }
         if self.was_due_before_restore(message).await? {
-            return Err(Error::new(ErrorCode::Forbidden, OVERDUE_AT_RESTORE));
+            return Err(RequestError::new(ErrorCode::Forbidden, OVERDUE_AT_RESTORE));
         }
         self.hold_files(user, message).await?;
         if hold::is_held(&self.host, user, message.room).await? {
@@ -136,22 +136,22 @@ impl Scheduled {
         let act = match self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &original).await {
             Verdict::Allow => original,
             Verdict::Rewrite(rewritten) => rewritten,
-            Verdict::Reject(error) => return Err(error.without_reason()),
+            Verdict::Reject(error) => return Err(error),
         };
         if !self.replace(user, message, sending(message)).await? {
             return Ok(Attempt::Dropped);
         }
-        let Err(rejected) = self.host.request(user, room, cmid, act).await else { return Ok(Attempt::Posted) };
+        let Err(rejected) = self.host.submit(user, room, cmid, act).await else { return Ok(Attempt::Posted) };
         // The suspension has just begun, or the room's node has not heard of its end yet.
         if rejected.reason == Some(Reason::Suspended) && hold::can_reopen(&self.host, room).await? {
             self.replace(user, message, ScheduledMessage { state: ScheduledState::Waiting, ..message.clone() }).await?;
             return Ok(Attempt::Held);
         }
-        Err(rejected.into())
+        Err(rejected)
     }
 
     /// The restore has lost what became of such a message, and its author has had no chance to cancel it again.
-    async fn was_due_before_restore(&self, message: &ScheduledMessage) -> Result<bool, Error> {
+    async fn was_due_before_restore(&self, message: &ScheduledMessage) -> Result<bool, RequestError> {
         if self.host.records().get(Restored::key_of()).await?.is_none() {
             return Ok(false);
         }
@@ -161,7 +161,7 @@ impl Scheduled {
     }
 
     /// Stores `next` if the list still has `message`, claimed or not.
-    async fn replace(&self, user: UserId, message: &ScheduledMessage, next: ScheduledMessage) -> Result<bool, Error> {
+    async fn replace(&self, user: UserId, message: &ScheduledMessage, next: ScheduledMessage) -> Result<bool, RequestError> {
         let claimed = sending(message);
         let swap = |StoredScheduled { record: row, .. }: &mut StoredScheduled| {
             let Some(stored) = row.messages.iter_mut().find(|stored| **stored == *message || **stored == claimed) else { return Ok(false) };
@@ -171,7 +171,7 @@ impl Scheduled {
         rows::modify(&self.host, empty(user), swap).await
     }
 
-    pub(super) async fn is_posted(&self, user: UserId, message: &ScheduledMessage) -> Result<bool, Error> {
+    pub(super) async fn is_posted(&self, user: UserId, message: &ScheduledMessage) -> Result<bool, RequestError> {
         self.host.read_barrier(message.room).await?;
         Ok(self.host.has_committed(user, message.room, cmid(user, message)).await?)
     }

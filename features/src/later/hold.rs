@@ -1,16 +1,17 @@
 //! Holds a scheduled message while the tenant of its author or of its room is suspended.
 
+use schema::error::RequestError;
 use schema::record::RoomTombstone;
 use schema::{RoomId, UserId};
 
+use crate::Host;
 use crate::tenants::{self, Tenants};
-use crate::{Error, Host};
 
 const RECHECK_MIN_MS: u64 = 5_000;
 const RECHECK_MAX_MS: u64 = 15 * 60_000;
 
 /// Errors: `Forbidden` if a suspension locks the author out permanently.
-pub async fn is_held(host: &Host, author: UserId, room: RoomId) -> Result<bool, Error> {
+pub async fn is_held(host: &Host, author: UserId, room: RoomId) -> Result<bool, RequestError> {
     let tenants = Tenants::new(host.clone());
     if let Some(workspace) = tenants.of_user(author).await?
         && tenants.locks_out(author).await?
@@ -22,12 +23,12 @@ pub async fn is_held(host: &Host, author: UserId, room: RoomId) -> Result<bool, 
 }
 
 /// Whether a suspension of the room's tenant could end.
-pub async fn can_reopen(host: &Host, room: RoomId) -> Result<bool, Error> {
+pub async fn can_reopen(host: &Host, room: RoomId) -> Result<bool, RequestError> {
     let Some(workspace) = Tenants::new(host.clone()).of_room(room).await? else { return Ok(false) };
     can_resume(host, workspace).await
 }
 
-async fn can_resume(host: &Host, workspace: RoomId) -> Result<bool, Error> {
+async fn can_resume(host: &Host, workspace: RoomId) -> Result<bool, RequestError> {
     let is_erased = tenants::state_of(host, workspace).await?.erasure.is_some();
     Ok(!is_erased && host.records().get(RoomTombstone::key_of(workspace)).await?.is_none())
 }

@@ -3,17 +3,18 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::record::{Record, RemindersRow, StoredReminder};
 use schema::rest::{CurrentMessage, Reminder, ReminderList};
 use schema::{ErrorCode, RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::timer;
+use crate::Host;
 use crate::jobs::{self, Handler, Job};
 use crate::notify::Notifier;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::{current, rows};
-use crate::{Error, Host};
 
 const SIGNAL: &str = "reminders";
 const REMINDERS_MAX: usize = 200;
@@ -43,14 +44,14 @@ impl Reminders {
         jobs::run(self.queue.clone(), self).await;
     }
 
-    pub async fn list(&self, user: UserId) -> Result<ReminderList, Error> {
+    pub async fn list(&self, user: UserId) -> Result<ReminderList, RequestError> {
         let stored = self.load(user).await?;
         let mut messages = self.visible(user, &stored).await?;
         let describe = |StoredReminder { room, seq, at, due }| Reminder { room, seq, at, due, message: messages.remove(&(room, seq)) };
         Ok(ReminderList { reminders: stored.into_iter().map(describe).collect() })
     }
 
-    pub async fn set(&self, user: UserId, room: RoomId, seq: u64, at: u64) -> Result<(), Error> {
+    pub async fn set(&self, user: UserId, room: RoomId, seq: u64, at: u64) -> Result<(), RequestError> {
         timer::validate(at)?;
         let reminder = StoredReminder { room, seq, at, due: false };
         if self.visible(user, &[reminder]).await?.is_empty() {
@@ -64,7 +65,10 @@ impl Reminders {
             }
             row.reminders.retain(|other| target(other) != (room, seq));
             if row.reminders.len() >= REMINDERS_MAX {
-                return Err(Error::new(ErrorCode::QuotaExceeded, format!("you already have {REMINDERS_MAX} reminders; delete some first")));
+                return Err(RequestError::new(
+                    ErrorCode::QuotaExceeded,
+                    format!("you already have {REMINDERS_MAX} reminders; delete some first"),
+                ));
             }
             row.reminders.push(reminder);
             row.reminders.sort_by_key(|reminder| reminder.at);
@@ -77,17 +81,17 @@ impl Reminders {
         Ok(())
     }
 
-    pub async fn delete(&self, user: UserId, room: RoomId, seq: u64) -> Result<(), Error> {
+    pub async fn delete(&self, user: UserId, room: RoomId, seq: u64) -> Result<(), RequestError> {
         rows::edit(&self.host, empty(user), |row| row.reminders.retain(|other| target(other) != (room, seq))).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(())
     }
 
-    async fn load(&self, user: UserId) -> Result<Vec<StoredReminder>, Error> {
+    async fn load(&self, user: UserId) -> Result<Vec<StoredReminder>, RequestError> {
         Ok(rows::load(&self.host, empty(user)).await?.reminders)
     }
 
-    async fn visible(&self, user: UserId, reminders: &[StoredReminder]) -> Result<HashMap<(RoomId, u64), CurrentMessage>, Error> {
+    async fn visible(&self, user: UserId, reminders: &[StoredReminder]) -> Result<HashMap<(RoomId, u64), CurrentMessage>, RequestError> {
         let references: Vec<_> = reminders.iter().map(target).collect();
         let messages = current::visible(&self.host, user, &references).await?;
         Ok(messages.into_iter().map(|message| ((message.room, message.seq), message)).collect())

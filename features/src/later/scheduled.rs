@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use quick_cache::sync::Cache;
 use schema::authz::Action;
+use schema::error::{Reason, RequestError};
 use schema::id::ScheduledId;
 use schema::record::{Grant, Issuer, Record, ScheduledRow, StoredScheduled};
-use schema::refusal::Reason;
 use schema::rest::{ScheduleMessage, ScheduledMessage, ScheduledMessages, ScheduledState};
 use schema::{ErrorCode, FileId, UserId};
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::host::validate_content;
 use crate::platform::{credentials, rows};
 use crate::webhooks::BeforeSend;
-use crate::{Error, Host, jobs, now_ms};
+use crate::{Host, jobs, now_ms};
 
 pub(super) const SIGNAL: &str = "scheduled";
 const MESSAGES_MAX: usize = 100;
@@ -52,20 +52,26 @@ impl Scheduled {
         jobs::run(self.queue.clone(), self).await;
     }
 
-    pub async fn list(&self, user: UserId) -> Result<ScheduledMessages, Error> {
+    pub async fn list(&self, user: UserId) -> Result<ScheduledMessages, RequestError> {
         let row = rows::load(&self.host, empty(user).record).await?;
         Ok(ScheduledMessages { messages: row.messages })
     }
 
-    pub async fn put(&self, user: UserId, id: ScheduledId, request: ScheduleMessage) -> Result<ScheduledMessage, Error> {
+    pub async fn put(&self, user: UserId, id: ScheduledId, request: ScheduleMessage) -> Result<ScheduledMessage, RequestError> {
         self.put_with(self.current_grant(user).await?, user, id, request).await
     }
 
-    async fn current_grant(&self, user: UserId) -> Result<Grant, Error> {
+    async fn current_grant(&self, user: UserId) -> Result<Grant, RequestError> {
         Ok(credentials::code_grant(Some(credentials::basis(self.host.records(), user).await?), Issuer::Server))
     }
 
-    pub async fn put_with(&self, grant: Grant, user: UserId, id: ScheduledId, request: ScheduleMessage) -> Result<ScheduledMessage, Error> {
+    pub async fn put_with(
+        &self,
+        grant: Grant,
+        user: UserId,
+        id: ScheduledId,
+        request: ScheduleMessage,
+    ) -> Result<ScheduledMessage, RequestError> {
         let ScheduleMessage { room, at, text, reply, attachments, thread, custom } = request;
         let message =
             ScheduledMessage { id, room, at, text, reply, attachments, thread, custom, state: ScheduledState::Waiting, failure: None };
@@ -79,11 +85,11 @@ impl Scheduled {
     }
 
     /// Refuses early what the room would refuse at the scheduled time.
-    async fn check(&self, user: UserId, message: &ScheduledMessage) -> Result<(), Error> {
+    async fn check(&self, user: UserId, message: &ScheduledMessage) -> Result<(), RequestError> {
         timer::validate(message.at)?;
         validate_content(deliver::command(message).text().unwrap_or_default(), &message.attachments)?;
         // Slow mode is the last restriction that is checked, and its wait may be over by then.
-        if let Err(error) = self.host.decide(user, message.room, Action::Post).await
+        if let Err(error) = self.host.permit(user, message.room, Action::Post).await
             && error.reason != Some(Reason::SlowMode)
         {
             return Err(error.into());
@@ -93,10 +99,10 @@ impl Scheduled {
         }
         let view = self.host.room(message.room).await?.ok_or(ErrorCode::NotFound)?;
         if view.encrypted_since.is_some() {
-            return Err(Error::new(ErrorCode::Forbidden, "messages cannot be scheduled in an end-to-end encrypted room"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "messages cannot be scheduled in an end-to-end encrypted room"));
         }
         if message.reply.into_iter().chain(message.thread.map(|thread| thread.root)).any(|seq| seq == 0 || seq > view.head) {
-            return Err(Error::new(ErrorCode::NotFound, "fields `reply`, `thread`: the room has no such message"));
+            return Err(RequestError::new(ErrorCode::NotFound, "fields `reply`, `thread`: the room has no such message"));
         }
         Ok(())
     }
@@ -107,7 +113,7 @@ impl Scheduled {
         stored: StoredScheduled,
         message: &ScheduledMessage,
         grant: Grant,
-    ) -> Result<(Option<StoredScheduled>, Vec<FileId>), Error> {
+    ) -> Result<(Option<StoredScheduled>, Vec<FileId>), RequestError> {
         let StoredScheduled { record: mut row, mut extra } = stored;
         extra.set_grant(message.id, Some(grant));
         if self.is_posted(row.user, message).await? {
@@ -123,13 +129,13 @@ impl Scheduled {
         Ok((Some(StoredScheduled { record: row, extra }), unused))
     }
 
-    pub(super) async fn hold_files(&self, user: UserId, message: &ScheduledMessage) -> Result<(), Error> {
+    pub(super) async fn hold_files(&self, user: UserId, message: &ScheduledMessage) -> Result<(), RequestError> {
         // A message that a suspension holds is overdue. Whole days save a write for each check.
         let overdue_ms = now_ms().saturating_sub(message.at) / DAY_MS * DAY_MS;
         self.files.hold(user, message.room, &message.attachments, message.at + overdue_ms + FILE_GRACE_MS).await
     }
 
-    pub async fn cancel(&self, user: UserId, id: ScheduledId) -> Result<(), Error> {
+    pub async fn cancel(&self, user: UserId, id: ScheduledId) -> Result<(), RequestError> {
         let remove = |StoredScheduled { record: row, extra }: &mut StoredScheduled| {
             let index = position(row, id)?;
             extra.set_grant(id, None);
@@ -141,7 +147,7 @@ impl Scheduled {
         self.files.end_hold(user, room, &unused).await
     }
 
-    pub async fn send_now(&self, user: UserId, id: ScheduledId) -> Result<(), Error> {
+    pub async fn send_now(&self, user: UserId, id: ScheduledId) -> Result<(), RequestError> {
         position(&rows::load(&self.host, empty(user).record).await?, id)?;
         let grant = self.current_grant(user).await?;
         let now = now_ms();
@@ -153,28 +159,28 @@ impl Scheduled {
             row.messages.sort_by_key(|message| message.at);
         };
         timer::before_write(&self.queue, user, now).await?;
-        let written = rows::edit(&self.host, empty(user), make_due).await.map(drop).map_err(Error::from);
+        let written = rows::edit(&self.host, empty(user), make_due).await.map(drop).map_err(RequestError::from);
         timer::after_write(&self.queue, user, now, written).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(())
     }
 }
 
-fn already_sent() -> Error {
-    Error::new(ErrorCode::IdConflict, "the scheduled message is being sent or was already sent")
+fn already_sent() -> RequestError {
+    RequestError::new(ErrorCode::IdConflict, "the scheduled message is being sent or was already sent")
 }
 
-fn position(row: &ScheduledRow, id: ScheduledId) -> Result<usize, Error> {
+fn position(row: &ScheduledRow, id: ScheduledId) -> Result<usize, RequestError> {
     let index = row.messages.iter().position(|message| message.id == id);
-    index.ok_or_else(|| Error::new(ErrorCode::NotFound, "no scheduled message has this id; it may have been sent or cancelled"))
+    index.ok_or_else(|| RequestError::new(ErrorCode::NotFound, "no scheduled message has this id; it may have been sent or cancelled"))
 }
 
 /// Returns the message that was replaced.
-fn upsert(row: &mut ScheduledRow, message: ScheduledMessage) -> Result<Option<ScheduledMessage>, Error> {
+fn upsert(row: &mut ScheduledRow, message: ScheduledMessage) -> Result<Option<ScheduledMessage>, RequestError> {
     let replaced = match row.messages.iter_mut().find(|old| old.id == message.id) {
         Some(old) if old.state == ScheduledState::Sending => return Err(already_sent()),
         // Only the same room can recognise a repeated request.
-        Some(old) if old.room != message.room => return Err(Error::new(ErrorCode::BadRequest, "field `room`: cannot be changed")),
+        Some(old) if old.room != message.room => return Err(RequestError::new(ErrorCode::BadRequest, "field `room`: cannot be changed")),
         Some(old) => Some(std::mem::replace(old, message)),
         None => {
             row.messages.push(message);
@@ -184,7 +190,7 @@ fn upsert(row: &mut ScheduledRow, message: ScheduledMessage) -> Result<Option<Sc
     row.messages.sort_by_key(|message| message.at);
     if row.messages.len() > MESSAGES_MAX || row.encode_row().len() > ROW_BYTES_MAX {
         let detail = format!("you can schedule {MESSAGES_MAX} messages of {} KiB in all; cancel some first", ROW_BYTES_MAX / 1024);
-        return Err(Error::new(ErrorCode::QuotaExceeded, detail));
+        return Err(RequestError::new(ErrorCode::QuotaExceeded, detail));
     }
     Ok(replaced)
 }

@@ -3,8 +3,7 @@
 use std::fmt;
 
 use schema::ErrorCode;
-
-use crate::Error;
+use schema::error::RequestError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
@@ -49,8 +48,9 @@ impl Failure {
         let Some(status @ 500..) = self.status else {
             return if self.status.is_some() { SendError::Deferred } else { SendError::Unreachable };
         };
-        let error =
-            |code: ErrorCode, remedy: &str| Error::new(code, format!("the mail server refused the message (SMTP {status}); {remedy}"));
+        let error = |code: ErrorCode, remedy: &str| {
+            RequestError::new(code, format!("the mail server refused the message (SMTP {status}); {remedy}"))
+        };
         match self.stage {
             _ if !self.is_specific() => {
                 SendError::Misconfigured(error(ErrorCode::Unavailable, "ask an administrator to check the mail settings"))
@@ -67,9 +67,9 @@ pub(crate) enum SendError {
     Deferred,
     Unreachable,
     /// A 5xx reply about the account or its quota. It is temporary, because the operator can correct it.
-    Misconfigured(Error),
+    Misconfigured(RequestError),
     /// Permanent.
-    Refused(Error),
+    Refused(RequestError),
 }
 
 impl SendError {
@@ -78,10 +78,10 @@ impl SendError {
     }
 
     /// What the user reads.
-    pub fn to_error(&self) -> Error {
+    pub fn to_error(&self) -> RequestError {
         match self {
-            Self::Deferred => Error::new(ErrorCode::Unavailable, "the mail server deferred the message"),
-            Self::Unreachable => Error::new(ErrorCode::Unavailable, "the mail server is not available"),
+            Self::Deferred => RequestError::new(ErrorCode::Unavailable, "the mail server deferred the message"),
+            Self::Unreachable => RequestError::new(ErrorCode::Unavailable, "the mail server is not available"),
             Self::Misconfigured(error) | Self::Refused(error) => error.clone(),
         }
     }
@@ -168,7 +168,7 @@ mod tests {
             let failed = failure(stage, status, reason).classify();
             let error = failed.to_error();
             assert_eq!(failed.is_temporary(), !is_final, "{reason}");
-            assert_eq!((!error.code.is_temporary(), error.detail.contains("check the address")), (is_final, blames_address), "{reason}");
+            assert_eq!((!error.code.is_temporary(), error.message.contains("check the address")), (is_final, blames_address), "{reason}");
         }
     }
 }

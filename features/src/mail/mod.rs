@@ -16,10 +16,10 @@ use lettre::Address;
 use lettre::message::Mailbox;
 use metrics::{Counter, counter};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::wire::{from_msgpack, to_msgpack};
 use store::encryption::Keys;
 
-use crate::Error;
 use crate::platform::fault::Fault;
 pub(crate) use failure::SendError;
 use failure::{Failure, Stage};
@@ -126,7 +126,7 @@ impl Mailer {
     }
 
     /// Makes one attempt. Errors: `bad_request` if the address is invalid or refused, `unavailable` if a retry can succeed.
-    pub async fn send(&self, to: &str, letter: &Email) -> Result<(), Error> {
+    pub async fn send(&self, to: &str, letter: &Email) -> Result<(), RequestError> {
         let permit = self.admit(Priority::Urgent).await;
         self.deliver(permit, to, letter).await.map_err(|failed| failed.to_error())
     }
@@ -145,7 +145,7 @@ impl Mailer {
         let to = parse_address(to).map_err(SendError::Refused)?;
         let message = letter.to_message(self.from.clone(), to.clone());
         let message =
-            message.map_err(|_| SendError::Refused(Error::new(ErrorCode::BadRequest, "cannot write a message to this address")))?;
+            message.map_err(|_| SendError::Refused(RequestError::new(ErrorCode::BadRequest, "cannot write a message to this address")))?;
         let priority = permit.priority;
         let Err(failure) = within_timeout(self.transport.send(permit, to, &message.formatted(), &letter.plain())).await else {
             messages("sent").increment(1);
@@ -174,9 +174,9 @@ async fn within_timeout(session: impl Future<Output = Result<(), Failure>>) -> R
 }
 
 /// Errors: `bad_request`.
-pub fn parse_address(text: &str) -> Result<Address, Error> {
+pub fn parse_address(text: &str) -> Result<Address, RequestError> {
     let address = Some(text.trim()).filter(|text| text.len() <= 254 && !text.contains(char::is_control)).and_then(|text| text.parse().ok());
-    address.ok_or_else(|| Error::new(ErrorCode::BadRequest, "`address` must be one e-mail address, such as ada@example.org"))
+    address.ok_or_else(|| RequestError::new(ErrorCode::BadRequest, "`address` must be one e-mail address, such as ada@example.org"))
 }
 
 pub(crate) fn messages(result: &'static str) -> Counter {

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use schema::error::{Reason, RequestError};
 use schema::record::{RequestState, StoredRequest};
-use schema::refusal::{Reason, RequestError};
 use schema::{RoomId, RoomKind, UserId};
 use store::memory::Bounds;
 use tokio::time::Instant;
@@ -13,9 +13,9 @@ use tokio::time::Instant;
 use super::Blocks;
 use super::blocks::Lists;
 use super::room_limits::{Limit, RoomLimits};
+use crate::now_ms;
 use crate::platform::cache::Expiring;
 use crate::tenants::{Entry, Tenants};
-use crate::{Error, now_ms};
 
 /// How long a verdict is remembered.
 const REMEMBER_MS: u64 = 10_000;
@@ -57,13 +57,13 @@ impl Admission {
     }
 
     /// Stores the requests before the room admits the addition, so that nothing notifies or reveals the users in between.
-    pub async fn screen(&self, addition: Addition, needs_consent: bool) -> Result<(), Error> {
+    pub async fn screen(&self, addition: Addition, needs_consent: bool) -> Result<(), RequestError> {
         let verdict = self.decide(&addition, needs_consent).await?;
         self.verdicts.insert(addition, verdict, Instant::now());
         Ok(())
     }
 
-    async fn decide(&self, addition: &Addition, needs_consent: bool) -> Result<Verdict, Error> {
+    async fn decide(&self, addition: &Addition, needs_consent: bool) -> Result<Verdict, RequestError> {
         let host = &self.blocks.host;
         let Addition { sender, room, workspace, .. } = addition;
         // The server API and imports create rooms with derived ids, and choose their first members.
@@ -102,7 +102,12 @@ impl Admission {
     }
 
     /// Returns whether the addition is a request. `senders_rooms` is `None` if it cannot be one.
-    async fn check(&self, addition: &Addition, user: UserId, senders_rooms: Option<&[RoomId]>) -> Result<Result<bool, Reason>, Error> {
+    async fn check(
+        &self,
+        addition: &Addition,
+        user: UserId,
+        senders_rooms: Option<&[RoomId]>,
+    ) -> Result<Result<bool, Reason>, RequestError> {
         let limit = if addition.room.is_direct() { Limit::ReceiveDirect } else { Limit::Add };
         if !self.limits.has_space(user, limit).await? {
             return Ok(Err(Reason::TargetTooManyRooms));
@@ -121,7 +126,7 @@ impl Admission {
     }
 
     /// `senders_rooms` is sorted.
-    async fn shares_workspace(&self, user: UserId, lists: &Lists, senders_rooms: &[RoomId]) -> Result<bool, Error> {
+    async fn shares_workspace(&self, user: UserId, lists: &Lists, senders_rooms: &[RoomId]) -> Result<bool, RequestError> {
         let host = &self.blocks.host;
         for room in host.joined_rooms(user).await? {
             let is_shared = !room.is_direct() && senders_rooms.binary_search(&room).is_ok();

@@ -1,17 +1,17 @@
 //! Finds the workspaces that two users share. Anyone can choose a colleague's display name, so clients mark those who share none.
 
+use schema::error::RequestError;
 use schema::rest::Affiliation;
 use schema::{RoomKind, UserId};
 
 use super::Moderation;
-use crate::Error;
 
 /// Each costs a read per user.
 const WORKSPACES_MAX: usize = 50;
 
 impl Moderation {
     /// One entry for each of `users`, in the same order.
-    pub async fn affiliations(&self, caller: UserId, users: &[UserId]) -> Result<Vec<Affiliation>, Error> {
+    pub async fn affiliations(&self, caller: UserId, users: &[UserId]) -> Result<Vec<Affiliation>, RequestError> {
         let host = &self.host;
         let unaccepted = self.blocks.unaccepted_rooms(caller).await?;
         let mut workspaces = host.room_states(caller).await?;

@@ -3,13 +3,13 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::record::{ReportWatchers, User};
 use schema::{Role, RoomId, UserId};
 use store::memory::Bounds;
 use tokio::time::Instant;
 
 use super::{Reports, SERVER};
-use crate::Error;
 use crate::platform::cache::Expiring;
 use crate::platform::lifecycle::BoxFuture;
 use crate::platform::rows;
@@ -20,7 +20,7 @@ const SIGNAL: &str = "reports";
 const PUSH_EVERY: Duration = Duration::from_secs(60);
 const WATCHERS_MAX: usize = 200;
 
-type Push = Box<dyn Fn(RoomId, Vec<UserId>) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
+type Push = Box<dyn Fn(RoomId, Vec<UserId>) -> BoxFuture<'static, Result<(), RequestError>> + Send + Sync>;
 
 pub struct Alerts {
     push: OnceLock<Push>,
@@ -44,7 +44,7 @@ impl Reports {
     }
 
     /// Subscribes an administrator to the server's queue. The server has no index of its administrators.
-    pub async fn watch_server_queue(&self, admin: UserId) -> Result<(), Error> {
+    pub async fn watch_server_queue(&self, admin: UserId) -> Result<(), RequestError> {
         let add = |row: &mut ReportWatchers| {
             if !row.users.contains(&admin) {
                 row.users.insert(0, admin);
@@ -67,7 +67,7 @@ impl Reports {
         });
     }
 
-    async fn send_alert(&self, scope: RoomId, accused: UserId) -> Result<(), Error> {
+    async fn send_alert(&self, scope: RoomId, accused: UserId) -> Result<(), RequestError> {
         let now = Instant::now();
         let cached = self.alerts.moderators.get(&scope);
         let is_due = cached.is_none();
@@ -87,7 +87,7 @@ impl Reports {
         }
     }
 
-    async fn moderators(&self, scope: RoomId) -> Result<Vec<UserId>, Error> {
+    async fn moderators(&self, scope: RoomId) -> Result<Vec<UserId>, RequestError> {
         if scope == SERVER {
             let mut found = Vec::new();
             for user in rows::load(&self.host, ReportWatchers::default()).await?.users {

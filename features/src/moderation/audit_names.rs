@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::rest::{AuditActor, AuditEntry};
 use schema::{IntegrationId, RoomId, RoomKind, UserId};
 
 use super::Settings;
-use crate::Error;
 use crate::integrations::Registry;
 use crate::platform::SERVER;
 use crate::tenants::Tenants;
@@ -25,7 +25,7 @@ impl AuditNames {
     }
 
     /// `reader` must be allowed to read the log of `scope`. It is the system user for an API key.
-    pub async fn of(&self, reader: UserId, scope: RoomId, entries: &[AuditEntry]) -> Result<BTreeMap<String, String>, Error> {
+    pub async fn of(&self, reader: UserId, scope: RoomId, entries: &[AuditEntry]) -> Result<BTreeMap<String, String>, RequestError> {
         let mut names = if reader == UserId::SYSTEM { BTreeMap::new() } else { self.integrations(scope, entries) };
         for room in targets::<RoomId>(entries, &["room", "scope", "workspace"]) {
             names.extend(self.room(reader, scope, room).await?.map(|name| (room.to_string(), name)));
@@ -60,7 +60,7 @@ impl AuditNames {
     }
 
     /// A private room is named only to its members and its workspace's moderators.
-    async fn room(&self, reader: UserId, scope: RoomId, room: RoomId) -> Result<Option<String>, Error> {
+    async fn room(&self, reader: UserId, scope: RoomId, room: RoomId) -> Result<Option<String>, RequestError> {
         let host = &self.registry.host;
         let Some(view) = host.room(room).await?.filter(|view| !view.settings.name.is_empty()) else { return Ok(None) };
         let is_public = view.kind == RoomKind::Channel && view.settings.public;
@@ -75,7 +75,7 @@ impl AuditNames {
     }
 
     /// An API key has no rights beyond the log's scope here, because it may be limited to a workspace.
-    async fn may(&self, reader: UserId, room: RoomId, action: Action) -> Result<bool, Error> {
+    async fn may(&self, reader: UserId, room: RoomId, action: Action) -> Result<bool, RequestError> {
         Ok(reader != UserId::SYSTEM && self.registry.host.may(reader, room, action).await?)
     }
 }

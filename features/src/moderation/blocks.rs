@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{BlockList, HiddenMembers, Record, RequestList, RequestState, StoredRequest, Tenancy, TenancyKind, User};
 use schema::{ErrorCode, RoomId, UserId};
@@ -14,7 +15,7 @@ use crate::integrations::validate;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::cache::{Cache, Source};
 use crate::platform::rows;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 const BLOCKED_MAX: usize = 5_000;
 
@@ -62,7 +63,7 @@ impl Source for ListSource {
         size_of_val(&lists.blocked[..]) + size_of_val(&lists.requests[..])
     }
 
-    async fn load(&self, host: &Host, user: Uuid) -> Result<Lists, Error> {
+    async fn load(&self, host: &Host, user: Uuid) -> Result<Lists, RequestError> {
         let mut lists = Lists::default();
         for row in host.records().scan(Range::all(BlockList::key_of(UserId(user)), 2)).await? {
             if row.key.sort.is_empty() {
@@ -88,7 +89,7 @@ impl Source for HiddenSource {
     const TOPIC: &'static str = "moderation.hidden";
     const RELOAD_AFTER_MS: u64 = 300_000;
 
-    async fn load(&self, host: &Host, room: Uuid) -> Result<bool, Error> {
+    async fn load(&self, host: &Host, room: Uuid) -> Result<bool, RequestError> {
         Ok(!rows::load(host, HiddenMembers { room: RoomId(room), users: Vec::new() }).await?.users.is_empty())
     }
 
@@ -114,33 +115,33 @@ impl Blocks {
     }
 
     /// Whether `user` has blocked `other`.
-    pub async fn has_blocked(&self, user: UserId, other: UserId) -> Result<bool, Error> {
+    pub async fn has_blocked(&self, user: UserId, other: UserId) -> Result<bool, RequestError> {
         Ok(self.lists.get(user.0).await?.blocks(other))
     }
 
     /// Whether `privacy.open_presence` lets the two users watch each other without a shared room.
-    pub async fn share_open_presence(&self, user: UserId, other: UserId) -> Result<bool, Error> {
+    pub async fn share_open_presence(&self, user: UserId, other: UserId) -> Result<bool, RequestError> {
         Ok(self.lists.get(user.0).await?.has_open_presence && self.lists.get(other.0).await?.has_open_presence)
     }
 
     /// Whether `author` must not notify or ring `user` from the room: the user has blocked the author, or not accepted the room.
-    pub async fn silences(&self, user: UserId, author: UserId, room: RoomId) -> Result<bool, Error> {
+    pub async fn silences(&self, user: UserId, author: UserId, room: RoomId) -> Result<bool, RequestError> {
         let lists = self.lists.get(user.0).await?;
         Ok(lists.blocks(author) || lists.unaccepted().any(|other| other == room))
     }
 
-    pub(super) async fn unaccepted_rooms(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
+    pub(super) async fn unaccepted_rooms(&self, user: UserId) -> Result<Vec<RoomId>, RequestError> {
         Ok(self.lists.read(user.0).await?.unaccepted().collect())
     }
 
-    pub async fn list(&self, user: UserId) -> Result<Vec<UserId>, Error> {
+    pub async fn list(&self, user: UserId) -> Result<Vec<UserId>, RequestError> {
         Ok(self.lists.read(user.0).await?.blocked)
     }
 
-    pub async fn set(&self, user: UserId, other: UserId, is_blocked: bool) -> Result<(), Error> {
+    pub async fn set(&self, user: UserId, other: UserId, is_blocked: bool) -> Result<(), RequestError> {
         validate::require(user != other, "you cannot block yourself")?;
         if is_blocked && self.host.records().get(User::key_of(other)).await?.is_none() {
-            return Err(Error::new(ErrorCode::NotFound, "no such user"));
+            return Err(RequestError::new(ErrorCode::NotFound, "no such user"));
         }
         let change = |list: &mut BlockList| {
             list.blocked.retain(|id| *id != other);
@@ -155,7 +156,7 @@ impl Blocks {
     }
 
     /// Follows a change of the user's lists that concerns these rooms.
-    pub(super) async fn publish(&self, user: UserId, rooms: &[RoomId]) -> Result<(), Error> {
+    pub(super) async fn publish(&self, user: UserId, rooms: &[RoomId]) -> Result<(), RequestError> {
         boxed(async move {
             self.lists.invalidate(user.0);
             let lists = self.lists.get(user.0).await?;

@@ -4,25 +4,25 @@ use std::collections::HashSet;
 
 use futures_util::future::join_all;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::rest::{BulkDelete, BulkDeleted};
 use schema::{ErrorCode, EventBody, RoomId, UserId};
 
 use super::Moderation;
-use crate::Error;
 
 const DELETIONS_MAX: usize = 200;
 const SCANNED_MAX: u64 = 2_000;
 const IN_FLIGHT: usize = 16;
 
 impl Moderation {
-    pub async fn bulk_delete(&self, room: RoomId, moderator: UserId, request: BulkDelete) -> Result<BulkDeleted, Error> {
+    pub async fn bulk_delete(&self, room: RoomId, moderator: UserId, request: BulkDelete) -> Result<BulkDeleted, RequestError> {
         let BulkDelete { seqs, user, since, before, reason } = request;
         let (seqs, before) = match (user, seqs.len()) {
             (None, 1..=DELETIONS_MAX) if since.or(before).is_none() => (seqs, None),
             (Some(user), 0) => self.clear_user(room, user, since.unwrap_or(0), before).await?,
             _ => {
                 let detail = format!("give either `seqs` with 1 to {DELETIONS_MAX} messages, or `user` with optional `since` and `before`");
-                return Err(Error::new(ErrorCode::BadRequest, detail));
+                return Err(RequestError::new(ErrorCode::BadRequest, detail));
             }
         };
         let mut deleted = 0;
@@ -34,7 +34,7 @@ impl Moderation {
             for result in join_all(deletions).await {
                 match result {
                     Ok(_) => deleted += 1,
-                    Err(rejected) if rejected.0.code == ErrorCode::NotFound => {}
+                    Err(rejected) if rejected.code == ErrorCode::NotFound => {}
                     Err(rejected) => return Err(rejected.into()),
                 }
             }
@@ -43,7 +43,13 @@ impl Moderation {
     }
 
     /// Removes the user's reactions. Returns the seqs of their messages, newest first, and where to continue.
-    async fn clear_user(&self, room: RoomId, user: UserId, since: u64, before: Option<u64>) -> Result<(Vec<u64>, Option<u64>), Error> {
+    async fn clear_user(
+        &self,
+        room: RoomId,
+        user: UserId,
+        since: u64,
+        before: Option<u64>,
+    ) -> Result<(Vec<u64>, Option<u64>), RequestError> {
         let (events, older) = self.events_before(room, before, SCANNED_MAX).await?;
         let mut seqs = Vec::new();
         let mut reactions = HashSet::new();
@@ -64,7 +70,7 @@ impl Moderation {
                 && *on
                 && let Err(rejected) =
                     self.host.submit_new(user, room, RoomCommand::React { target: *target, emoji: emoji.clone(), on: false }).await
-                && rejected.0.code.is_temporary()
+                && rejected.code.is_temporary()
             {
                 return Err(rejected.into());
             }

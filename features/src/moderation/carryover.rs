@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use aws_lc_rs::hmac;
+use schema::error::RequestError;
 use schema::record::{CarryoverKey, FormerAccount, ModerationItem, ModerationRow, Record, SanctionedIn};
 use schema::rest::{LinkedIdentity, Sanction, SanctionKind};
 use schema::{RoomId, RoomKind, UserId};
@@ -15,7 +16,6 @@ use uuid::Uuid;
 
 use super::settings::active_sanction;
 use super::{Moderation, SERVER};
-use crate::Error;
 use crate::platform::rows;
 
 /// The most rooms of one scope whose sanctions are carried over for one user.
@@ -23,7 +23,7 @@ const ROOMS_MAX: usize = 10_000;
 
 impl Moderation {
     /// Must run before an erasure removes the identities, and can be repeated. `rooms` are those that the user has ever been in.
-    pub async fn hold_sanctions(&self, user: UserId, identities: &[LinkedIdentity], rooms: &[RoomId]) -> Result<(), Error> {
+    pub async fn hold_sanctions(&self, user: UserId, identities: &[LinkedIdentity], rooms: &[RoomId]) -> Result<(), RequestError> {
         let index = SanctionedIn { user, scope: SERVER }.key();
         let sanctioned = if identities.is_empty() { Vec::new() } else { self.sanctioned_scopes(user, rooms).await? };
         if !sanctioned.is_empty() {
@@ -44,7 +44,7 @@ impl Moderation {
     /// Gives a new account the sanctions that its identity's erased account still has. It can be repeated.
     ///
     /// Returns whether the account is now banned from the server, in which case the caller must disable it.
-    pub async fn inherit_sanctions(&self, user: UserId, identity: &LinkedIdentity) -> Result<bool, Error> {
+    pub async fn inherit_sanctions(&self, user: UserId, identity: &LinkedIdentity) -> Result<bool, RequestError> {
         let Some(key) = rows::get::<CarryoverKey>(&self.host, CarryoverKey::key_of()).await? else { return Ok(false) };
         let row = FormerAccount::key_of(&hash(&key, identity));
         if let Some(former) = rows::get::<FormerAccount>(&self.host, row.clone()).await? {
@@ -59,7 +59,7 @@ impl Moderation {
         Ok(self.settings.sanction(SERVER, None, user).await?.is_some_and(|sanction| sanction.kind == SanctionKind::Ban))
     }
 
-    async fn sanctioned_scopes(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<SanctionedIn>, Error> {
+    async fn sanctioned_scopes(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<SanctionedIn>, RequestError> {
         let indexed = rows::list::<SanctionedIn>(&self.host, SanctionedIn { user, scope: SERVER }.key()).await?;
         let mut scopes: BTreeSet<RoomId> = indexed.iter().map(|entry| entry.scope).chain([SERVER]).collect();
         // Sanctions from before feature level 2 are not indexed.
@@ -77,7 +77,7 @@ impl Moderation {
     }
 
     /// The user's sanctions in force in the scope and its rooms.
-    async fn sanctions_of(&self, user: UserId, scope: RoomId) -> Result<Vec<Sanction>, Error> {
+    async fn sanctions_of(&self, user: UserId, scope: RoomId) -> Result<Vec<Sanction>, RequestError> {
         let first = ModerationRow::sanction_key(scope, user, None);
         let last = ModerationRow::sanction_key(scope, user, Some(RoomId(Uuid::max())));
         let range = Range::all(first.clone(), ROOMS_MAX).from(first.sort).to(last.sort);

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use schema::authz::Action;
+use schema::error::{Reason, RequestError};
 use schema::record::{RequestState, TenancyKind};
-use schema::refusal::{Reason, RequestError};
 use schema::rest::{AuditActor, ModerationRule, PutSanction, RuleAction, SanctionKind};
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 use uuid::Uuid;
@@ -21,7 +21,7 @@ use super::{Blocks, Reported, SERVER, Settings};
 use crate::audit::Audit;
 use crate::platform::host::access::{Candidate, Load, Policy, Ruling, Subject};
 use crate::tenants::Tenants;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 const SENDERS_TRACKED: usize = 50_000;
 
@@ -162,7 +162,7 @@ impl Enforcer {
     fn tenant(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, Load> {
         self.tenants.peek(kind, id).ok_or_else(|| {
             let tenants = self.tenants.clone();
-            load(async move { tenants.cached(kind, id).await.map(drop).map_err(Error::from) })
+            load(async move { tenants.cached(kind, id).await.map(drop).map_err(RequestError::from) })
         })
     }
 
@@ -230,7 +230,7 @@ impl Enforcer {
             }
             Some(&(_, rule)) if rule.action != RuleAction::Flag => {
                 super::telemetry::refused("rule").increment(u64::from(!is_provisional));
-                let message = format!("{}: {}", Reason::RULE_MESSAGE, reason_of(rule));
+                let message = format!("{}: {}", Reason::ModerationRule.message(), reason_of(rule));
                 return Err(Ruling::Deny(RequestError::forbidden(Reason::ModerationRule, message)));
             }
             _ => {}
@@ -285,10 +285,10 @@ fn reason_of(rule: &ModerationRule) -> &str {
     if rule.reason.is_empty() { &rule.name } else { &rule.reason }
 }
 
-pub fn load(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> Load {
+pub fn load(work: impl Future<Output = Result<(), RequestError>> + Send + 'static) -> Load {
     Box::pin(async move { work.await.map_err(|error| error.code) })
 }
 
-fn wait(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> Ruling {
+fn wait(work: impl Future<Output = Result<(), RequestError>> + Send + 'static) -> Ruling {
     Ruling::Wait(load(work))
 }

@@ -1,5 +1,6 @@
 //! The text of reported messages, and what moderation removes with a room or an account.
 
+use schema::error::RequestError;
 use schema::id::ReportId;
 use schema::record::{HiddenMembers, Record, ReportEvidence, ReportQueue};
 use schema::rest::MessageReport;
@@ -7,7 +8,6 @@ use schema::{RoomId, UserId};
 
 use super::reports::append_quote;
 use super::{Moderation, Reports};
-use crate::Error;
 use crate::platform::lifecycle::{BoxFuture, RoomData};
 use crate::platform::{current, rows};
 
@@ -24,11 +24,11 @@ fn empty_for(report: &MessageReport) -> ReportEvidence {
 
 impl Reports {
     /// The distinct texts that the message had when it was reported. Empty once the report is resolved.
-    pub async fn evidence(&self, report: &MessageReport) -> Result<Vec<String>, Error> {
+    pub async fn evidence(&self, report: &MessageReport) -> Result<Vec<String>, RequestError> {
         Ok(rows::load(&self.host, empty_for(report)).await?.texts)
     }
 
-    pub(super) async fn text_of(&self, room: RoomId, seq: u64, author: UserId) -> Result<Option<String>, Error> {
+    pub(super) async fn text_of(&self, room: RoomId, seq: u64, author: UserId) -> Result<Option<String>, RequestError> {
         let (events, marks) = self.host.messages_at_unchecked(room, &[seq]).await?;
         let message = events.first().and_then(|event| current::message_of(event, current::edits(&marks).get(&seq).copied()));
         let Some(mut message) = message.filter(|message| message.text != schema::ciphertext::PLACEHOLDER) else { return Ok(None) };
@@ -39,7 +39,14 @@ impl Reports {
         Ok(Some(message.text))
     }
 
-    pub(super) async fn keep_evidence(&self, report: ReportId, room: RoomId, seq: u64, author: UserId, text: String) -> Result<(), Error> {
+    pub(super) async fn keep_evidence(
+        &self,
+        report: ReportId,
+        room: RoomId,
+        seq: u64,
+        author: UserId,
+        text: String,
+    ) -> Result<(), RequestError> {
         let add = |row: &mut ReportEvidence| {
             if row.texts.len() < VERSIONS_MAX && !row.texts.contains(&text) {
                 row.texts.push(text.clone());

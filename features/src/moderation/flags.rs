@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::id::RuleId;
 use schema::level::Capability;
 use schema::timing::Backoff;
@@ -19,7 +20,7 @@ use super::enforce::load;
 use super::{Reported, Reports, SERVER};
 use crate::jobs::{self, Handler, Job, Queue};
 use crate::platform::host::access::Load;
-use crate::{Error, Host, derive_cmid};
+use crate::{Host, derive_cmid};
 
 const QUEUED_MAX: usize = 10_000;
 const ATTEMPTS: u32 = 16;
@@ -85,7 +86,7 @@ impl Flags {
         let _ = self.sender.try_send(flag);
     }
 
-    async fn file_if_lost(&self, mut flag: Flag) -> Result<(), Error> {
+    async fn file_if_lost(&self, mut flag: Flag) -> Result<(), RequestError> {
         if flag.reported.room != SERVER {
             let seq = self.committed_seq(&flag).await?.ok_or(ErrorCode::NotFound)?;
             // An edit is reported under its target's seq, which does not change.
@@ -101,7 +102,7 @@ impl Flags {
     }
 
     /// Other events may have been admitted while the job was being stored, so the flag's seq is only a lower bound.
-    async fn committed_seq(&self, flag: &Flag) -> Result<Option<u64>, Error> {
+    async fn committed_seq(&self, flag: &Flag) -> Result<Option<u64>, RequestError> {
         let room = flag.reported.room;
         self.host.read_barrier(room).await?;
         let head = self.host.room(room).await?.map_or(0, |view| view.head);
@@ -147,7 +148,7 @@ async fn file_all(reports: Reports, mut flags: mpsc::Receiver<Flag>) {
 }
 
 /// Errors: `Unavailable` until the seq has committed, `NotFound` if another event took it or the message is deleted.
-async fn file(reports: &Reports, flag: &Flag) -> Result<(), Error> {
+async fn file(reports: &Reports, flag: &Flag) -> Result<(), RequestError> {
     let host = &reports.host;
     let Reported { scope, room, seq, .. } = flag.reported;
     if room != SERVER && host.room(room).await?.is_none_or(|view| view.head < flag.event) {

@@ -34,6 +34,7 @@ mod viewer_bans;
 
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::{ErrorCode, Event, RoomId};
 
 pub use self::audit_names::AuditNames;
@@ -46,10 +47,10 @@ pub use self::requests::waive_request;
 use self::room_types::RoomTypes;
 pub use self::settings::Settings;
 use self::slow_mode::SlowMode;
+use crate::Host;
 use crate::audit::Audit;
 pub use crate::platform::SERVER;
 use crate::tenants::Tenants;
-use crate::{Error, Host};
 
 #[derive(Clone)]
 pub struct Moderation {
@@ -94,7 +95,7 @@ impl Moderation {
     }
 
     /// Reads up to `count` events below `before`, or from the head. Also returns the next `before` if older events exist.
-    async fn events_before(&self, room: RoomId, before: Option<u64>, count: u64) -> Result<(Vec<Arc<Event>>, Option<u64>), Error> {
+    async fn events_before(&self, room: RoomId, before: Option<u64>, count: u64) -> Result<(Vec<Arc<Event>>, Option<u64>), RequestError> {
         let head = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
         let to = before.map_or(head, |before| head.min(before.saturating_sub(1)));
         let from = to.saturating_sub(count) + 1;

@@ -1,14 +1,14 @@
 //! Applies sanctions and content rules to what users publish besides messages: room names, profiles and streamed text.
 
 use schema::authz::{Action, Denial};
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::{Cmid, ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 
 use super::enforce::{Check, Enforcer};
 use super::rules::Post;
 use super::{Moderation, SERVER};
+use crate::now_ms;
 use crate::platform::host::access::{Candidate, RestrictionSource, Ruling, Subject};
-use crate::{Error, now_ms};
 
 const LOADS_MAX: usize = 32;
 
@@ -47,7 +47,7 @@ impl Moderation {
     }
 
     /// Whether no content rule would refuse the text. It has no side effects.
-    pub(crate) async fn allows_text(&self, user: UserId, room: RoomId, text: &str) -> Result<bool, Error> {
+    pub(crate) async fn allows_text(&self, user: UserId, room: RoomId, text: &str) -> Result<bool, RequestError> {
         let workspace = self.tenants.of_room(room).await?;
         let post = Post::other(room, user, Cmid::default(), text);
         let check = || self.enforcer.check_rules(&post, &self.enforcer.scopes(workspace, now_ms()).map_err(Ruling::Wait)?, true, None);

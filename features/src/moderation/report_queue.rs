@@ -4,15 +4,16 @@ use std::collections::HashSet;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures_util::future::try_join_all;
+use schema::error::RequestError;
 use schema::id::ReportId;
 use schema::record::ReportQueue;
 use schema::rest::MessageReport;
 use schema::{ErrorCode, RoomId};
 use store::RecordsExt;
 
+use crate::Host;
 use crate::platform::rows;
 use crate::platform::shard::{SHARDS, Shard};
-use crate::{Error, Host};
 
 const OPEN_MAX: usize = 10_000;
 const RESOLVED_MAX: usize = 1_000;
@@ -21,7 +22,7 @@ const SHARD_OPEN_MAX: usize = 500;
 const SHARD_RESOLVED_MAX: usize = 100;
 
 /// The scope's whole queue.
-pub(super) async fn load(host: &Host, scope: RoomId) -> Result<ReportQueue, Error> {
+pub(super) async fn load(host: &Host, scope: RoomId) -> Result<ReportQueue, RequestError> {
     let reads: Vec<_> = Shard::all(scope).into_iter().map(|shard| load_shard(host, shard)).collect();
     let mut queue = ReportQueue { scope, ..ReportQueue::default() };
     for part in try_join_all(reads).await? {
@@ -40,17 +41,17 @@ pub(super) async fn load(host: &Host, scope: RoomId) -> Result<ReportQueue, Erro
 }
 
 /// Rules can fill only half of a queue, so that users can still report.
-pub(super) async fn check_capacity(host: &Host, scope: RoomId, id: ReportId, by_user: bool) -> Result<(), Error> {
+pub(super) async fn check_capacity(host: &Host, scope: RoomId, id: ReportId, by_user: bool) -> Result<(), RequestError> {
     let shard = Shard::of(scope, id.as_bytes());
     let capacity = if shard.is_base() { OPEN_MAX } else { SHARD_OPEN_MAX };
     if load_shard(host, shard).await?.open.len() >= if by_user { capacity } else { capacity / 2 } {
-        return Err(Error::new(ErrorCode::Busy, "the report queue is full; retry after moderators have resolved reports"));
+        return Err(RequestError::new(ErrorCode::Busy, "the report queue is full; retry after moderators have resolved reports"));
     }
     Ok(())
 }
 
 /// Moves the report to the list that matches its state, in the shard that already has it. Returns whether it moved.
-pub(super) async fn requeue(host: &Host, scope: RoomId, id: ReportId) -> Result<bool, Error> {
+pub(super) async fn requeue(host: &Host, scope: RoomId, id: ReportId) -> Result<bool, RequestError> {
     let current = Shard::of(scope, id.as_bytes());
     let base = Shard::base(scope);
     if current == base || !contains(host, base, id).await? {
@@ -62,17 +63,17 @@ pub(super) async fn requeue(host: &Host, scope: RoomId, id: ReportId) -> Result<
     requeue_in(host, base, id).await
 }
 
-async fn load_shard(host: &Host, shard: Shard) -> Result<ReportQueue, Error> {
+async fn load_shard(host: &Host, shard: Shard) -> Result<ReportQueue, RequestError> {
     Ok(host.records().fetch::<ReportQueue>(shard.key(ReportQueue::key_of(shard.scope))).await?.map(|(queue, _)| queue).unwrap_or_default())
 }
 
-async fn contains(host: &Host, shard: Shard, id: ReportId) -> Result<bool, Error> {
+async fn contains(host: &Host, shard: Shard, id: ReportId) -> Result<bool, RequestError> {
     let queue = load_shard(host, shard).await?;
     Ok(queue.open.iter().chain(&queue.resolved).any(|(_, other)| *other == id))
 }
 
 /// The report's state is read after the queue, and the queue is always written, so concurrent writers converge.
-async fn requeue_in(host: &Host, shard: Shard, id: ReportId) -> Result<bool, Error> {
+async fn requeue_in(host: &Host, shard: Shard, id: ReportId) -> Result<bool, RequestError> {
     let change = |current: Option<ReportQueue>| async move {
         let (report, _) = host.records().fetch::<MessageReport>(MessageReport::key_of(id)).await?.ok_or(ErrorCode::NotFound)?;
         let ReportQueue { position, mut open, mut resolved, .. } = current.unwrap_or_default();

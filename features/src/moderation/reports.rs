@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::id::{ReportId, RuleId};
 use schema::rest::{
@@ -20,7 +21,7 @@ use crate::e2ee::revealed;
 use crate::platform::quota::Quota;
 use crate::platform::{forward, rows};
 use crate::tenants::Tenants;
-use crate::{Error, Host, derive_cmid, now_ms};
+use crate::{Host, derive_cmid, now_ms};
 
 const REPORTERS_MAX: usize = 100;
 /// On each side of the message.
@@ -57,7 +58,7 @@ impl Reports {
         Self { host, alerts: Arc::default() }
     }
 
-    pub async fn create(&self, user: UserId, request: CreateReport) -> Result<ReportId, Error> {
+    pub async fn create(&self, user: UserId, request: CreateReport) -> Result<ReportId, RequestError> {
         let CreateReport { room, seq, category, escalate, revealed: text } = request;
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         let text = text.filter(|text| view.encrypted_since.is_some() && !text.is_empty());
@@ -74,16 +75,17 @@ impl Reports {
         Ok(id)
     }
 
-    pub(super) async fn message(&self, scope: RoomId, room: RoomId, seq: u64) -> Result<Reported, Error> {
+    pub(super) async fn message(&self, scope: RoomId, room: RoomId, seq: u64) -> Result<Reported, RequestError> {
         let head = self.host.room(room).await?.map_or(0, |view| view.head);
         let event = if (1..=head).contains(&seq) { self.host.event_unchecked(room, seq).await? } else { None };
-        let author = event.filter(|event| event.body.is_message()).ok_or_else(|| Error::new(ErrorCode::NotFound, "no such message"))?.user;
+        let author =
+            event.filter(|event| event.body.is_message()).ok_or_else(|| RequestError::new(ErrorCode::NotFound, "no such message"))?.user;
         let text = self.text_of(room, seq, author).await?;
         Ok(Reported { scope, room, seq, author, context_to: head.min(seq + CONTEXT_EVENTS), text })
     }
 
     /// Adds to the existing report, and reopens it if it was resolved.
-    pub async fn file(&self, reported: Reported, reporter: Option<&Reporter>, rules: &[RuleId]) -> Result<ReportId, Error> {
+    pub async fn file(&self, reported: Reported, reporter: Option<&Reporter>, rules: &[RuleId]) -> Result<ReportId, RequestError> {
         boxed(async move {
             let id = reported.id();
             let Reported { scope, room, seq, author, context_to, text } = reported;
@@ -130,7 +132,7 @@ impl Reports {
     }
 
     /// Whether these rules' match at the time `at` has been filed. If so, it completes a filing that stopped before the queue was written.
-    pub(super) async fn confirm(&self, reported: &Reported, rules: &[RuleId], at: u64) -> Result<bool, Error> {
+    pub(super) async fn confirm(&self, reported: &Reported, rules: &[RuleId], at: u64) -> Result<bool, RequestError> {
         let id = reported.id();
         let Some(report) = rows::get::<MessageReport>(&self.host, MessageReport::key_of(id)).await? else { return Ok(false) };
         let is_current = report.resolution.as_ref().is_none_or(|resolution| resolution.at >= at);
@@ -141,12 +143,12 @@ impl Reports {
         Ok(is_filed)
     }
 
-    pub async fn get(&self, id: ReportId) -> Result<MessageReport, Error> {
+    pub async fn get(&self, id: ReportId) -> Result<MessageReport, RequestError> {
         Ok(self.host.records().fetch::<MessageReport>(MessageReport::key_of(id)).await?.ok_or(ErrorCode::NotFound)?.0)
     }
 
     /// Open reports oldest first, or resolved ones newest first. `cursor` is a queue position.
-    pub async fn list(&self, scope: RoomId, resolved: bool, cursor: Option<u64>, limit: usize) -> Result<MessageReports, Error> {
+    pub async fn list(&self, scope: RoomId, resolved: bool, cursor: Option<u64>, limit: usize) -> Result<MessageReports, RequestError> {
         let queue = report_queue::load(&self.host, scope).await?;
         let open = queue.open.len() as u32;
         let remaining: Vec<(u64, ReportId)> = if resolved {
@@ -159,7 +161,7 @@ impl Reports {
         Ok(MessageReports { reports: try_join_all(reads).await?, open, cursor })
     }
 
-    pub async fn context(&self, report: MessageReport) -> Result<ReportContext, Error> {
+    pub async fn context(&self, report: MessageReport) -> Result<ReportContext, RequestError> {
         let view = self.host.room(report.room).await?.ok_or(ErrorCode::NotFound)?;
         let mut messages = Vec::<ContextMessage>::new();
         let mut from = report.seq.saturating_sub(CONTEXT_EVENTS).max(1);
@@ -189,13 +191,13 @@ impl Reports {
     }
 
     /// The original, if the message is a forward whose room may show it.
-    pub(super) async fn forwarded(&self, room: RoomId, seq: u64) -> Result<Option<CurrentMessage>, Error> {
+    pub(super) async fn forwarded(&self, room: RoomId, seq: u64) -> Result<Option<CurrentMessage>, RequestError> {
         let Some((_, original)) = forward::original_of(&self.host, room, seq).await? else { return Ok(None) };
         let is_foreign = Tenants::new(self.host.clone()).separates(original.room, room).await?;
         Ok((!is_foreign).then_some(original))
     }
 
-    pub async fn resolve(&self, report: &MessageReport, by: UserId, outcome: ReportOutcome) -> Result<MessageReport, Error> {
+    pub async fn resolve(&self, report: &MessageReport, by: UserId, outcome: ReportOutcome) -> Result<MessageReport, RequestError> {
         if outcome == ReportOutcome::Deleted && report.seq > 0 {
             self.delete_message(report, by).await?;
         }
@@ -209,7 +211,7 @@ impl Reports {
     }
 
     /// Removes what only an open report needs.
-    pub(super) async fn release(&self, report: &MessageReport) -> Result<(), Error> {
+    pub(super) async fn release(&self, report: &MessageReport) -> Result<(), RequestError> {
         self.discard_evidence(report).await?;
         for reporter in &report.reporters {
             open_reports(report.workspace.unwrap_or(SERVER)).release(&self.host, reporter.user, report.id.0).await?;
@@ -226,12 +228,12 @@ impl Reports {
     }
 
     /// The system deletes the message where the queue's moderator lacks the role, for example in a direct room.
-    async fn delete_message(&self, report: &MessageReport, moderator: UserId) -> Result<(), Error> {
+    async fn delete_message(&self, report: &MessageReport, moderator: UserId) -> Result<(), RequestError> {
         let cmid = |user: UserId| derive_cmid(&[b"delete reported", report.id.as_bytes(), user.as_bytes()]);
         let deletion = || RoomCommand::Delete { target: report.seq, reason: None };
         match self.host.submit(moderator, report.room, cmid(moderator), deletion()).await {
             Ok(_) => return Ok(()),
-            Err(rejected) if rejected.0.code.is_temporary() => return Err(rejected.into()),
+            Err(rejected) if rejected.code.is_temporary() => return Err(rejected.into()),
             Err(_) => {}
         }
         let action = Action::DeleteMessage { own: report.author == moderator };

@@ -1,6 +1,7 @@
 //! Message requests: rooms that a stranger added a user to. The user is a member, but is neither notified nor seen until they accept.
 
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::{RequestList, RequestState, StoredRequest};
 use schema::rest::{RoomRequest, ServerSettings};
 use schema::{ErrorCode, RoomId, UserId};
@@ -9,7 +10,7 @@ use super::Blocks;
 use super::blocks::ListSource;
 use crate::platform::cache::Source;
 use crate::platform::rows;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 /// Per user. Beyond it the oldest answers are forgotten, those that protect the user last.
 const STORED_MAX: usize = 2_000;
@@ -23,7 +24,7 @@ pub(super) const COMMIT_TIMEOUT_MS: u64 = 60_000;
 const SIGNAL: &str = "requests";
 
 /// Records that the user has agreed to the room in advance, by an invitation link or an import. It overrides an earlier refusal.
-pub async fn waive_request(host: &Host, user: UserId, room: RoomId) -> Result<(), Error> {
+pub async fn waive_request(host: &Host, user: UserId, room: RoomId) -> Result<(), RequestError> {
     if rows::load(host, ServerSettings::default()).await?.message_requests {
         let accepted = StoredRequest { room, workspace: None, from: user, at: now_ms(), state: RequestState::Accepted };
         let waive = |list: &mut RequestList| match list.requests.iter_mut().find(|request| request.room == room) {
@@ -39,7 +40,7 @@ pub async fn waive_request(host: &Host, user: UserId, room: RoomId) -> Result<()
 
 impl Blocks {
     /// Pending requests and declined direct rooms, newest first. A pending workspace stands for its channels.
-    pub async fn requests(&self, user: UserId) -> Result<Vec<RoomRequest>, Error> {
+    pub async fn requests(&self, user: UserId) -> Result<Vec<RoomRequest>, RequestError> {
         let lists = self.lists.read(user.0).await?;
         let mut listed = Vec::new();
         let mut stale = Vec::new();
@@ -61,14 +62,14 @@ impl Blocks {
     }
 
     /// Errors: `NotFound` if the room never was a request.
-    pub async fn accept(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    pub async fn accept(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         self.answer(user, room, RequestState::Accepted).await
     }
 
     /// The server removes the user, so that the sender cannot trap them as the room's last owner.
-    pub async fn decline(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    pub async fn decline(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         if self.lists.read(user.0).await?.state(room) == Some(RequestState::Accepted) {
-            return Err(Error::new(ErrorCode::NotFound, "you have accepted this room; leave it or block its sender instead"));
+            return Err(RequestError::new(ErrorCode::NotFound, "you have accepted this room; leave it or block its sender instead"));
         }
         self.answer(user, room, RequestState::Declined).await?;
         if !room.is_direct() {
@@ -78,7 +79,7 @@ impl Blocks {
     }
 
     /// The answer to a workspace also applies to its pending channels.
-    pub(super) async fn answer(&self, user: UserId, room: RoomId, state: RequestState) -> Result<(), Error> {
+    pub(super) async fn answer(&self, user: UserId, room: RoomId, state: RequestState) -> Result<(), RequestError> {
         let answer = |list: &mut RequestList| {
             let is_answered =
                 |each: &&mut StoredRequest| each.room == room || each.workspace == Some(room) && each.state == RequestState::Pending;
@@ -87,14 +88,14 @@ impl Blocks {
                 (request.state, request.at) = (state, now_ms());
                 rooms.push(request.room);
             }
-            if rooms.is_empty() { Err(Error::from(ErrorCode::NotFound)) } else { Ok(rooms) }
+            if rooms.is_empty() { Err(RequestError::from(ErrorCode::NotFound)) } else { Ok(rooms) }
         };
         let rooms = rows::modify(&self.host, empty(user), answer).await?;
         self.announce(user, &rooms).await
     }
 
     /// Returns false if the user has too many pending requests.
-    pub(super) async fn add_request(&self, user: UserId, new: StoredRequest) -> Result<bool, Error> {
+    pub(super) async fn add_request(&self, user: UserId, new: StoredRequest) -> Result<bool, RequestError> {
         let add = |list: &mut RequestList| {
             let is_alike =
                 |each: &&StoredRequest| each.state == RequestState::Pending && each.workspace.is_some() == new.workspace.is_some();
@@ -107,7 +108,7 @@ impl Blocks {
             if fits {
                 insert(&mut list.requests, new);
             }
-            Ok::<_, Error>(fits)
+            Ok::<_, RequestError>(fits)
         };
         let fits = rows::modify(&self.host, empty(user), add).await?;
         if fits {
@@ -116,7 +117,7 @@ impl Blocks {
         Ok(fits)
     }
 
-    async fn announce(&self, user: UserId, rooms: &[RoomId]) -> Result<(), Error> {
+    async fn announce(&self, user: UserId, rooms: &[RoomId]) -> Result<(), RequestError> {
         self.host.signal_user(user, SIGNAL, "");
         self.publish(user, rooms).await
     }

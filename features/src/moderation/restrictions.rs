@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, try_join_all};
 use schema::authz::{Action, Block, Denial, Denials, Impact, PostingMode, Restrictions, Right};
+use schema::error::{Reason, RequestError};
 use schema::record::RequestState;
-use schema::refusal::{Reason, RequestError};
 use schema::rest::{PostingLimits, Sanction, SanctionKind};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
@@ -119,7 +119,7 @@ impl RestrictionSource for Enforcer {
     fn is_customer(&self, user: UserId) -> Result<bool, Load> {
         self.tenants.peek_customer(user).ok_or_else(|| {
             let tenants = self.tenants.clone();
-            load(async move { tenants.is_customer(user).await.map(drop).map_err(crate::Error::from) })
+            load(async move { tenants.is_customer(user).await.map(drop).map_err(RequestError::from) })
         })
     }
 

@@ -4,12 +4,13 @@
 //! add up to what one connection receives.
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::limits::CONNECTED_ROOMS_MAX;
 use schema::record::RoomRow;
 use store::memory::{Bounds, Cache};
 
 use crate::platform::rows;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 /// A direct room without an event for this long is dormant.
 const ACTIVE_MS: u64 = 30 * 86_400_000;
@@ -61,7 +62,7 @@ impl RoomLimits {
     }
 
     /// Bots are exempt, because one may talk to every user.
-    pub async fn has_space(&self, user: UserId, limit: Limit) -> Result<bool, Error> {
+    pub async fn has_space(&self, user: UserId, limit: Limit) -> Result<bool, RequestError> {
         let space = match self.space.get(&(user, limit)) {
             Some(Space::Free(free @ 1..)) => Space::Free(free - 1),
             Some(Space::FullAt(at)) if now_ms() < at + REMEMBER_MS => Space::FullAt(at),
@@ -72,7 +73,7 @@ impl RoomLimits {
     }
 
     /// Each step lowers an upper bound and costs more than the one before, so it runs only while the bound is at the limit.
-    async fn measure(&self, user: UserId, limit: Limit) -> Result<Space, Error> {
+    async fn measure(&self, user: UserId, limit: Limit) -> Result<Space, RequestError> {
         let max = limit.max();
         // A bot's room list has no bound, so it must not be read.
         if self.host.is_bot(user).await? {

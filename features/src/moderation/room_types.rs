@@ -9,6 +9,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::authz::Denials;
+use schema::error::RequestError;
 use schema::record::{RoomExtra, StoredRoomData};
 use schema::rest::{PutRoomType, RoomType};
 use schema::{ErrorCode, RoomId};
@@ -17,12 +18,12 @@ use uuid::Uuid;
 use super::SERVER;
 use super::enforce::{Scopes, load};
 use super::settings::{SIGNAL, Settings};
+use crate::Host;
 use crate::integrations::validate;
 use crate::platform::cache::{Cache, Source};
 use crate::platform::host::access::Load;
 use crate::platform::rows;
 use crate::tenants::Tenants;
-use crate::{Error, Host};
 
 const TYPES_PER_SCOPE_MAX: usize = 100;
 const NAME_BYTES_MAX: usize = 64;
@@ -46,7 +47,7 @@ impl Source for Names {
         name.as_ref().map_or(0, String::len)
     }
 
-    async fn load(&self, host: &Host, room: Uuid) -> Result<Option<String>, Error> {
+    async fn load(&self, host: &Host, room: Uuid) -> Result<Option<String>, RequestError> {
         Ok(stored(host, RoomId(room)).await?.room_type)
     }
 }
@@ -57,15 +58,15 @@ impl RoomTypes {
     }
 
     /// The tenant's own types, or without a tenant the server's.
-    pub async fn list(&self, tenant: Option<RoomId>) -> Result<Vec<RoomType>, Error> {
+    pub async fn list(&self, tenant: Option<RoomId>) -> Result<Vec<RoomType>, RequestError> {
         Ok(stored(&self.host, tenant.unwrap_or(SERVER)).await?.room_types)
     }
 
     /// Creates or replaces a type. It applies to every room that has this name.
-    pub async fn put(&self, tenant: Option<RoomId>, name: String, request: PutRoomType) -> Result<RoomType, Error> {
+    pub async fn put(&self, tenant: Option<RoomId>, name: String, request: PutRoomType) -> Result<RoomType, RequestError> {
         validate_name(&name)?;
         let new = RoomType::new(name, request);
-        let save = |types: &mut Vec<RoomType>| -> Result<(), Error> {
+        let save = |types: &mut Vec<RoomType>| -> Result<(), RequestError> {
             types.retain(|other| other.name != new.name);
             let full = format!("a tenant or the server can have at most {TYPES_PER_SCOPE_MAX} room types; delete one first");
             validate::require(types.len() < TYPES_PER_SCOPE_MAX, full)?;
@@ -78,9 +79,9 @@ impl RoomTypes {
     }
 
     /// Rooms keep the name. Errors: `NotFound`.
-    pub async fn delete(&self, tenant: Option<RoomId>, name: &str) -> Result<(), Error> {
-        let remove = |types: &mut Vec<RoomType>| -> Result<(), Error> {
-            let missing = || Error::new(ErrorCode::NotFound, "no room type has this name");
+    pub async fn delete(&self, tenant: Option<RoomId>, name: &str) -> Result<(), RequestError> {
+        let remove = |types: &mut Vec<RoomType>| -> Result<(), RequestError> {
+            let missing = || RequestError::new(ErrorCode::NotFound, "no room type has this name");
             let index = types.iter().position(|each| each.name == name).ok_or_else(missing)?;
             types.remove(index);
             Ok(())
@@ -88,7 +89,7 @@ impl RoomTypes {
         self.change(tenant.unwrap_or(SERVER), remove).await
     }
 
-    async fn change(&self, scope: RoomId, change: impl Fn(&mut Vec<RoomType>) -> Result<(), Error>) -> Result<(), Error> {
+    async fn change(&self, scope: RoomId, change: impl Fn(&mut Vec<RoomType>) -> Result<(), RequestError>) -> Result<(), RequestError> {
         let apply = |row: &mut StoredRoomData| change(&mut row.extra.room_types);
         let changed = rows::modify(&self.host, RoomExtra::empty_row(scope), apply).await;
         // A write whose outcome is unknown may have happened.
@@ -99,7 +100,7 @@ impl RoomTypes {
     }
 
     /// Sets or removes the room's type. The caller must have checked the name with `require_usable`.
-    pub(crate) async fn assign(&self, room: RoomId, name: Option<String>) -> Result<(), Error> {
+    pub(crate) async fn assign(&self, room: RoomId, name: Option<String>) -> Result<(), RequestError> {
         let set = |row: &mut StoredRoomData| row.extra.room_type.clone_from(&name);
         let written = rows::edit(&self.host, RoomExtra::empty_row(room), set).await;
         self.names.invalidate(room.0);
@@ -110,7 +111,7 @@ impl RoomTypes {
     }
 
     /// The room's type, if it has one that exists. The name is read from the store, because a signal can overtake the cache's notice.
-    pub async fn of_room(&self, room: RoomId) -> Result<Option<(String, Denials)>, Error> {
+    pub async fn of_room(&self, room: RoomId) -> Result<Option<(String, Denials)>, RequestError> {
         let tenant = Tenants::new(self.host.clone()).of_room(room).await?;
         let mut scopes = Vec::new();
         for id in tenant.into_iter().chain([SERVER]) {
@@ -139,25 +140,25 @@ impl RoomTypes {
 }
 
 /// The scope's types by name, in the form that enforcement needs.
-pub(super) async fn load_scope(host: &Host, scope: RoomId) -> Result<HashMap<String, Denials>, Error> {
+pub(super) async fn load_scope(host: &Host, scope: RoomId) -> Result<HashMap<String, Denials>, RequestError> {
     Ok(stored(host, scope).await?.room_types.iter().map(|each| (each.name.clone(), each.denials())).collect())
 }
 
 /// Checks that a room of this tenant can be given the type.
-pub(crate) async fn require_usable(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<(), Error> {
+pub(crate) async fn require_usable(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<(), RequestError> {
     validate_name(name)?;
     let unknown = format!("field `room_type`: neither the room's tenant nor the server has the type `{name}`; create it first");
     validate::require(find(host, tenant, name).await?.is_some(), unknown)
 }
 
 /// The definition of the room's type, from the store.
-pub(crate) async fn definition(host: &Host, room: RoomId) -> Result<Option<RoomType>, Error> {
+pub(crate) async fn definition(host: &Host, room: RoomId) -> Result<Option<RoomType>, RequestError> {
     let Some(name) = stored(host, room).await?.room_type else { return Ok(None) };
     let tenant = Tenants::new(host.clone()).of_room(room).await?;
     find(host, tenant, &name).await
 }
 
-async fn find(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<Option<RoomType>, Error> {
+async fn find(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<Option<RoomType>, RequestError> {
     for scope in tenant.into_iter().chain([SERVER]) {
         let found = stored(host, scope).await?.room_types.into_iter().find(|each| each.name == name);
         if found.is_some() {
@@ -167,11 +168,11 @@ async fn find(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<Option<
     Ok(None)
 }
 
-async fn stored(host: &Host, room: RoomId) -> Result<RoomExtra, Error> {
+async fn stored(host: &Host, room: RoomId) -> Result<RoomExtra, RequestError> {
     Ok(rows::load(host, RoomExtra::empty_row(room)).await?.extra)
 }
 
-fn validate_name(name: &str) -> Result<(), Error> {
+fn validate_name(name: &str) -> Result<(), RequestError> {
     let is_valid =
         (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
     validate::require(is_valid, format!("the name of a room type must have 1 to {NAME_BYTES_MAX} ASCII letters, digits, `-` or `_`"))

@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use schema::RoomId;
 use schema::authz::Denials;
+use schema::error::RequestError;
 use schema::record::{ModerationItem, ModerationRow, Record};
 use schema::rest::{ModerationRule, ServerSettings};
 use store::memory::Bounds;
@@ -19,7 +20,7 @@ use super::scope_items::{ScopeItems, ends_at, is_limiting};
 use super::viewer_bans::end_banned_viewers;
 use crate::platform::cache::{Cache, Source};
 use crate::platform::rows;
-use crate::{Error, Host, now_ms, tenants};
+use crate::{Host, now_ms, tenants};
 
 const PAGE: usize = 500;
 
@@ -50,7 +51,7 @@ impl Scopes {
         serde_json::to_string(&(row, version)).ok()
     }
 
-    async fn rule_set(&self, id: Uuid, version: u64, rules: Vec<ModerationRule>) -> Result<Arc<RuleSet>, Error> {
+    async fn rule_set(&self, id: Uuid, version: u64, rules: Vec<ModerationRule>) -> Result<Arc<RuleSet>, RequestError> {
         let known = self.rules.lock().get(&id).filter(|(known, _)| *known == version).and_then(|(_, set)| set.upgrade());
         if let Some(known) = known {
             return Ok(known);
@@ -94,11 +95,11 @@ impl Source for Scopes {
         true
     }
 
-    fn revalidated(cache: Arc<Cache<Self>>, host: Host) -> BoxFuture<'static, Result<(), Error>> {
+    fn revalidated(cache: Arc<Cache<Self>>, host: Host) -> BoxFuture<'static, Result<(), RequestError>> {
         Box::pin(async move { end_banned_viewers(&cache, &host).await })
     }
 
-    async fn load(&self, host: &Host, id: Uuid) -> Result<Scope, Error> {
+    async fn load(&self, host: &Host, id: Uuid) -> Result<Scope, RequestError> {
         let mut scope = Scope::default();
         let mut next = Some(Vec::new());
         // Before the first read, so that each change is either read or applied.

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::id::RuleId;
 use schema::limits::REASON_BYTES_MAX;
 use schema::record::{ModerationItem, ModerationRow, Record, SanctionedIn};
@@ -21,7 +22,7 @@ use super::scope_items::{ends_at, is_limiting};
 use crate::platform::cache::Cache;
 use crate::platform::rows;
 use crate::tenants::Tenants;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 const SLOW_MODE_SECONDS_MAX: u32 = 6 * 3600;
 /// Tells clients to read their posting status again.
@@ -38,11 +39,11 @@ impl Settings {
         Self { cache: Cache::new(host.clone(), Scopes::default()), host }
     }
 
-    pub async fn server(&self) -> Result<ServerSettings, Error> {
+    pub async fn server(&self) -> Result<ServerSettings, RequestError> {
         Ok(rows::load(&self.host, ServerSettings::default()).await?)
     }
 
-    pub async fn update_server(&self, update: UpdateServerSettings) -> Result<ServerSettings, Error> {
+    pub async fn update_server(&self, update: UpdateServerSettings) -> Result<ServerSettings, RequestError> {
         let change = |settings: &mut ServerSettings| {
             settings.message_requests = update.message_requests.unwrap_or(settings.message_requests);
             settings.signup = update.signup.or(settings.signup);
@@ -57,7 +58,7 @@ impl Settings {
     }
 
     /// From the node's cache.
-    pub(crate) async fn is_suspended(&self, workspace: RoomId) -> Result<bool, Error> {
+    pub(crate) async fn is_suspended(&self, workspace: RoomId) -> Result<bool, RequestError> {
         Ok(self.cache.get(workspace.0).await?.is_suspended)
     }
 
@@ -66,12 +67,12 @@ impl Settings {
         self.cache.invalidate(workspace.0);
     }
 
-    pub async fn rules(&self, scope: RoomId) -> Result<Vec<ModerationRule>, Error> {
+    pub async fn rules(&self, scope: RoomId) -> Result<Vec<ModerationRule>, RequestError> {
         Ok(rules_of(self.host.records().fetch::<ModerationRow>(ModerationRow::rules_key(scope)).await?.map(|(row, _)| row)))
     }
 
     /// Adds the rules, replacing those with the same id. Returns them with their ids.
-    pub async fn save_rules(&self, scope: RoomId, mut saved: Vec<ModerationRule>) -> Result<Vec<ModerationRule>, Error> {
+    pub async fn save_rules(&self, scope: RoomId, mut saved: Vec<ModerationRule>) -> Result<Vec<ModerationRule>, RequestError> {
         for rule in &mut saved {
             rule.id.get_or_insert_with(|| RuleId(Uuid::now_v7()));
         }
@@ -88,7 +89,7 @@ impl Settings {
                 // A scope that was saved before it had a limit can still be edited, but cannot grow.
                 let stored_bytes = RuleSet::compile_in_background(stored, usize::MAX).await.map_or(0, |stored| stored.compiled_bytes());
                 RuleSet::compile_in_background(rules.clone(), stored_bytes.max(SCOPE_BYTES_MAX)).await?;
-                Ok::<_, Error>((Some(ModerationRow { scope, item: ModerationItem::Rules(rules) }), ()))
+                Ok::<_, RequestError>((Some(ModerationRow { scope, item: ModerationItem::Rules(rules) }), ()))
             }
         };
         rows::transact(self.host.records(), ModerationRow::rules_key(scope), change).await?;
@@ -96,7 +97,7 @@ impl Settings {
         Ok(saved)
     }
 
-    pub async fn delete_rule(&self, scope: RoomId, id: RuleId) -> Result<(), Error> {
+    pub async fn delete_rule(&self, scope: RoomId, id: RuleId) -> Result<(), RequestError> {
         let change = |row: Option<ModerationRow>| {
             let mut rules = rules_of(row);
             let index = rules.iter().position(|rule| rule.id == Some(id)).ok_or(ErrorCode::NotFound)?;
@@ -109,13 +110,13 @@ impl Settings {
     }
 
     /// The sanctions in force, newest first.
-    pub async fn sanctions(&self, scope: RoomId) -> Result<Vec<Sanction>, Error> {
+    pub async fn sanctions(&self, scope: RoomId) -> Result<Vec<Sanction>, RequestError> {
         let mut sanctions = self.cache.read(scope.0).await?.items.active_sanctions(now_ms());
         sanctions.sort_unstable_by_key(|sanction| Reverse(sanction.at));
         Ok(sanctions)
     }
 
-    pub async fn sanction(&self, scope: RoomId, channel: Option<RoomId>, user: UserId) -> Result<Option<Sanction>, Error> {
+    pub async fn sanction(&self, scope: RoomId, channel: Option<RoomId>, user: UserId) -> Result<Option<Sanction>, RequestError> {
         let row = self.host.records().fetch::<ModerationRow>(ModerationRow::sanction_key(scope, user, channel)).await?;
         Ok(active_sanction(row.map(|(row, _)| row)))
     }
@@ -124,7 +125,7 @@ impl Settings {
     ///
     /// Any user can create a group, and every node keeps the whole server scope in memory. Users can therefore restrict only the groups
     /// that an administrator or an API key has opened.
-    pub async fn check_restrictable(&self, room: RoomId, moderator: UserId) -> Result<(), Error> {
+    pub async fn check_restrictable(&self, room: RoomId, moderator: UserId) -> Result<(), RequestError> {
         if self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.kind != RoomKind::Group {
             return Ok(());
         }
@@ -142,7 +143,7 @@ impl Settings {
         user: UserId,
         by: UserId,
         request: PutSanction,
-    ) -> Result<Sanction, Error> {
+    ) -> Result<Sanction, RequestError> {
         let PutSanction { kind, seconds, reason } = request;
         let at = now_ms();
         let until = match (kind, seconds) {
@@ -172,21 +173,21 @@ impl Settings {
     }
 
     /// Lets an erasure find the user's sanctions. It always checks the server scope.
-    pub(super) async fn index_sanction(&self, user: UserId, scope: RoomId) -> Result<(), Error> {
+    pub(super) async fn index_sanction(&self, user: UserId, scope: RoomId) -> Result<(), RequestError> {
         if scope != SERVER {
             self.host.records().store(&SanctionedIn { user, scope }, Expect::Absent).await?;
         }
         Ok(())
     }
 
-    pub async fn lift(&self, scope: RoomId, sanction: Sanction) -> Result<(), Error> {
+    pub async fn lift(&self, scope: RoomId, sanction: Sanction) -> Result<(), RequestError> {
         let user = sanction.user;
         self.store(scope, ModerationItem::Sanction(Sanction { until: Some(0), reason: String::new(), ..sanction })).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(())
     }
 
-    pub async fn set_limits(&self, channel: RoomId, limits: PostingLimits) -> Result<(), Error> {
+    pub async fn set_limits(&self, channel: RoomId, limits: PostingLimits) -> Result<(), RequestError> {
         let scope = self.scope_of(channel).await?.ok_or_else(|| invalid("only channels and groups have posting limits"))?;
         if limits.slow_mode_seconds > SLOW_MODE_SECONDS_MAX {
             return Err(invalid(format!("`slow_mode_seconds` must be at most {SLOW_MODE_SECONDS_MAX}")));
@@ -203,7 +204,7 @@ impl Settings {
     }
 
     /// Leaves `denied` empty, which the room's type decides.
-    pub async fn posting_status(&self, room: RoomId, user: UserId) -> Result<PostingStatus, Error> {
+    pub async fn posting_status(&self, room: RoomId, user: UserId) -> Result<PostingStatus, RequestError> {
         let mut limits = None;
         let mut sanctions = Vec::<Sanction>::new();
         self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
@@ -219,7 +220,7 @@ impl Settings {
     }
 
     /// Removes all settings of a deleted workspace, or the sanctions and limits of a deleted channel or group.
-    pub(super) async fn remove_room(&self, room: RoomId) -> Result<(), Error> {
+    pub(super) async fn remove_room(&self, room: RoomId) -> Result<(), RequestError> {
         let scope = self.scope_of(room).await?.unwrap_or(room);
         let is_about_room = |row: &ModerationRow| match &row.item {
             _ if scope == room => true,
@@ -236,12 +237,12 @@ impl Settings {
     }
 
     /// The scope that holds the settings of a channel or group. `None` for any other room.
-    async fn scope_of(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+    async fn scope_of(&self, room: RoomId) -> Result<Option<RoomId>, RequestError> {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         Ok(if view.kind == RoomKind::Group { Some(SERVER) } else { view.settings.workspace })
     }
 
-    pub(super) async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), Error> {
+    pub(super) async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), RequestError> {
         let row = ModerationRow { scope, item };
         self.host.records().store(&row, Expect::Any).await?;
         self.announce(&row).await;
@@ -273,6 +274,6 @@ pub(super) fn active_sanction(row: Option<ModerationRow>) -> Option<Sanction> {
     }
 }
 
-fn invalid(detail: impl Into<String>) -> Error {
-    Error::new(ErrorCode::BadRequest, detail)
+fn invalid(detail: impl Into<String>) -> RequestError {
+    RequestError::new(ErrorCode::BadRequest, detail)
 }

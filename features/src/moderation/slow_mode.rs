@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use schema::authz::Action;
-use schema::refusal::Reason;
+use schema::error::{Reason, RequestError};
 use schema::{Cmid, ErrorCode};
 
 use super::SERVER;
 use super::enforce::Enforcer;
 use super::restrictions::remaining_ms;
 use crate::platform::host::SLOW_MODE_SERVICE;
-use crate::{Caller, Error, Host, RoomService, now_ms};
+use crate::{Caller, Host, RoomService, now_ms};
 
 pub(super) struct SlowMode {
     host: Host,
@@ -33,7 +33,7 @@ impl RoomService for SlowMode {
     type Request = Cmid;
     type Response = ();
 
-    async fn handle(self: Arc<Self>, caller: Caller, cmid: Cmid) -> Result<(), Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, cmid: Cmid) -> Result<(), RequestError> {
         let Caller { user, room, from_client } = caller;
         if from_client {
             return Err(ErrorCode::Forbidden.into());
@@ -50,7 +50,7 @@ impl RoomService for SlowMode {
         let now = now_ms();
         let wait_ms = remaining_ms(self.enforcer.last_posts.get(&(room, user)), Some(cmid), &limits, now);
         if wait_ms > 0 {
-            return Err(Error::new(ErrorCode::Forbidden, Reason::SlowMode.message_with_wait(wait_ms.div_ceil(1000))));
+            return Err(RequestError::forbidden(Reason::SlowMode, Reason::SlowMode.message_with_wait(wait_ms.div_ceil(1000))));
         }
         self.enforcer.last_posts.insert((room, user), (now, cmid));
         Ok(())

@@ -4,16 +4,17 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use schema::RoomId;
+use schema::error::RequestError;
 use schema::rest::SanctionKind;
 
 use super::SERVER;
 use super::scope::Scopes;
 use crate::platform::cache::Cache;
 use crate::tenants::Tenants;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 /// The cache must have been revalidated, so that it admits no banned viewer afterwards. A failure does not stop the other rooms.
-pub(super) async fn end_banned_viewers(cache: &Arc<Cache<Scopes>>, host: &Host) -> Result<(), Error> {
+pub(super) async fn end_banned_viewers(cache: &Arc<Cache<Scopes>>, host: &Host) -> Result<(), RequestError> {
     let tenants = Tenants::new(host.clone());
     let mut applied = HashSet::new();
     let mut result = Ok(());
@@ -26,14 +27,14 @@ pub(super) async fn end_banned_viewers(cache: &Arc<Cache<Scopes>>, host: &Host) 
                     applied.insert(scope);
                 }
             }
-            Ok::<_, Error>(())
+            Ok::<_, RequestError>(())
         };
         result = result.and(host.revalidate(step).await);
     }
     result
 }
 
-async fn apply_bans(cache: &Arc<Cache<Scopes>>, host: &Host, scope: RoomId) -> Result<(), Error> {
+async fn apply_bans(cache: &Arc<Cache<Scopes>>, host: &Host, scope: RoomId) -> Result<(), RequestError> {
     let sanctions = cache.get(scope.0).await?.items.active_sanctions(now_ms());
     for sanction in sanctions {
         // A server ban closes the user's connections instead.

@@ -1,10 +1,10 @@
 //! Reads and updates each user's `NotifyAccount`.
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::{NotifyAccount, StoredNotifyAccount};
 
 use super::Notifier;
-use crate::Error;
 use crate::platform::rows;
 
 impl Notifier {
@@ -24,7 +24,7 @@ impl Notifier {
     }
 
     /// [`Self::update`] for a change that cannot fail.
-    pub(super) async fn edit(&self, user: UserId, change: impl Fn(&mut NotifyAccount) + Send) -> Result<NotifyAccount, Error> {
+    pub(super) async fn edit(&self, user: UserId, change: impl Fn(&mut NotifyAccount) + Send) -> Result<NotifyAccount, RequestError> {
         let apply = move |account: &mut NotifyAccount| {
             change(account);
             Ok(())
@@ -36,8 +36,8 @@ impl Notifier {
     pub(super) async fn update(
         &self,
         user: UserId,
-        change: impl Fn(&mut NotifyAccount) -> Result<(), Error> + Send,
-    ) -> Result<NotifyAccount, Error> {
+        change: impl Fn(&mut NotifyAccount) -> Result<(), RequestError> + Send,
+    ) -> Result<NotifyAccount, RequestError> {
         self.update_stored(user, move |account| change(&mut account.record)).await
     }
 
@@ -45,15 +45,15 @@ impl Notifier {
     pub(super) async fn update_stored(
         &self,
         user: UserId,
-        change: impl Fn(&mut StoredNotifyAccount) -> Result<(), Error> + Send,
-    ) -> Result<NotifyAccount, Error> {
+        change: impl Fn(&mut StoredNotifyAccount) -> Result<(), RequestError> + Send,
+    ) -> Result<NotifyAccount, RequestError> {
         let apply = move |account: &mut StoredNotifyAccount| {
             let before = account.clone();
             change(account)?;
             let devices = &account.record.devices;
             account.extra.data_only.retain(|id| devices.iter().any(|device| device.id == *id));
             account.extra.issuers.retain(|issuer| devices.iter().any(|device| device.id == issuer.device));
-            Ok::<_, Error>((before, account.clone()))
+            Ok::<_, RequestError>((before, account.clone()))
         };
         let (before, account) = rows::modify(&self.host, empty_account(user), apply).await?;
         if account != before {

@@ -2,6 +2,7 @@
 //!
 //! The page asks, so a user without an open page costs nothing. The decision is that for a push to an idle device.
 
+use schema::error::RequestError;
 use schema::level::Capability;
 use schema::record::{NOTIFY_WEEK_MS, OutcomeRow};
 use schema::rest::{Alert, AlertKind, NotifyReason, PushDelivery, PushProvider, PushStatus, RequestAlert};
@@ -12,11 +13,11 @@ use super::decide::{Situation, Subject, decide, notifies};
 use super::plan::{HOLD_MS, PAGE_SUBSCRIPTION};
 use super::ring::is_quiet;
 use super::{Notifier, invalid};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 impl Notifier {
     /// The caller must check that the user may read the room. Errors: `not_found` if there is no such message or caller.
-    pub async fn alert(&self, user: UserId, room: RoomId, request: RequestAlert) -> Result<Alert, Error> {
+    pub async fn alert(&self, user: UserId, room: RoomId, request: RequestAlert) -> Result<Alert, RequestError> {
         let kind = request.kind.unwrap_or(AlertKind::Message);
         let subject = match kind {
             AlertKind::Message => self.subject(room, request.seq).await?,
@@ -55,7 +56,7 @@ impl Notifier {
     }
 
     /// A call notifies like a mention. The caller must be a member, because the preview has their name.
-    async fn ringing_call(&self, user: UserId, room: RoomId, caller: Option<UserId>) -> Result<Option<Subject>, Error> {
+    async fn ringing_call(&self, user: UserId, room: RoomId, caller: Option<UserId>) -> Result<Option<Subject>, RequestError> {
         let caller = caller.ok_or_else(|| invalid("a call needs a `caller`"))?;
         if self.host.are_members(room, &[caller]).await? != [true] {
             return Ok(None);

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::record::Attention;
 use schema::{LoginId, UserId};
 use serde::{Deserialize, Serialize};
@@ -18,7 +19,7 @@ use tokio::time::Instant;
 use super::Notifier;
 use crate::platform::cache::Expiring;
 use crate::platform::host::take_revalidation;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 /// How long a report of attention lasts, and how long a node keeps its copy.
 pub const ATTENTION_MS: u64 = 90_000;
@@ -106,7 +107,7 @@ impl AttentionCache {
 }
 
 impl Notifier {
-    pub async fn report_attention(&self, user: UserId, login: LoginId, active: bool) -> Result<(), Error> {
+    pub async fn report_attention(&self, user: UserId, login: LoginId, active: bool) -> Result<(), RequestError> {
         // Only leaving depends on the last report. If a skewed clock hides a report of activity, pushes are sent until the next one.
         let (last, known_stamp) = if active {
             (None, self.attention.get(user).map_or(0, |state| state.stamp))

@@ -3,6 +3,7 @@
 use std::future::ready;
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::{EmailOwner, Extended, ImportedAuthor, User, VerifiedEmail};
 use schema::rest::PasswordResetCode;
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,6 @@ use super::Notifier;
 use super::email::new_code;
 use super::outbox::Mail;
 use super::purpose::Purpose;
-use crate::Error;
 use crate::mail::SendError;
 use crate::platform::rows;
 
@@ -41,30 +41,30 @@ impl ClaimDelivery {
 
 impl Notifier {
     /// The author's row must already be marked as queued, with this code.
-    pub(crate) async fn queue_claim(&self, user: &User, address: &str, claim: &PasswordResetCode) -> Result<(), Error> {
+    pub(crate) async fn queue_claim(&self, user: &User, address: &str, claim: &PasswordResetCode) -> Result<(), RequestError> {
         let text = format!("Your conversations have moved to Hubbub, where you are @{}. The link works once, for seven days.", user.name);
         let letter = self.link_letter("Your Hubbub account is ready", text, "Claim your account", &format!("/reset#{}", claim.code));
         self.queue_mail(self.mail(user.id, Purpose::Claim, claim.expires_at, address, &letter)?).await
     }
 
-    pub(super) async fn queued_claim_expiry(&self, user: UserId) -> Result<Option<u64>, Error> {
+    pub(super) async fn queued_claim_expiry(&self, user: UserId) -> Result<Option<u64>, RequestError> {
         Ok(rows::get::<StoredAuthor>(&self.host, ImportedAuthor::key_of(user)).await?.as_ref().and_then(queued_expiry))
     }
 
     /// Stores the result of an attempt, if the mail is an author's current invitation.
-    pub(super) async fn record_claim(&self, mail: &Mail, failed: Option<&SendError>) -> Result<(), Error> {
+    pub(super) async fn record_claim(&self, mail: &Mail, failed: Option<&SendError>) -> Result<(), RequestError> {
         if mail.purpose != Purpose::Claim {
             return Ok(());
         }
         let change = |stored: Option<StoredAuthor>| {
             let current = stored.filter(|author| queued_expiry(author) == Some(mail.expires_at));
-            ready(Ok::<_, Error>((current.map(|author| after_attempt(author, failed)), ())))
+            ready(Ok::<_, RequestError>((current.map(|author| after_attempt(author, failed)), ())))
         };
         rows::transact(self.host.records(), ImportedAuthor::key_of(mail.user), change).await
     }
 
     /// Using the e-mailed link verifies the address. Another account that has verified it stays its owner.
-    pub(crate) async fn confirm_claim(&self, user: UserId, address: &str) -> Result<(), Error> {
+    pub(crate) async fn confirm_claim(&self, user: UserId, address: &str) -> Result<(), RequestError> {
         let stored = self.update(user, |account| {
             account.email.get_or_insert_with(|| VerifiedEmail { address: address.to_owned(), unsubscribe_code: new_code(user, &[]) });
             Ok(())
@@ -81,7 +81,7 @@ fn queued_expiry(author: &StoredAuthor) -> Option<u64> {
 }
 
 fn after_attempt(mut author: StoredAuthor, failed: Option<&SendError>) -> StoredAuthor {
-    let error = failed.filter(|failed| !matches!(failed, SendError::Deferred)).map(|failed| failed.to_error().detail);
+    let error = failed.filter(|failed| !matches!(failed, SendError::Deferred)).map(|failed| failed.to_error().message);
     author.extra = ClaimDelivery { queued: failed.is_some_and(SendError::is_temporary), error };
     if matches!(failed, Some(SendError::Refused(_))) {
         // The next run invites the author again.

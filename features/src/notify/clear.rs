@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::record::Attention;
 use schema::{Event, RoomId, SlotId, UserId};
 use store::RecordsExt;
@@ -16,7 +17,7 @@ use super::{CACHE_ENTRIES, Notifier};
 use crate::platform::host::CommitListener;
 use crate::platform::host::next_notice;
 use crate::push::{Payload, PayloadKind, accepts_silent_push};
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 const TOPIC: &str = "notify.pushed";
 
@@ -61,7 +62,7 @@ impl CommitListener for Pushed {
     }
 }
 
-async fn clear(notifier: &Notifier, user: UserId, payload: Payload) -> Result<(), Error> {
+async fn clear(notifier: &Notifier, user: UserId, payload: Payload) -> Result<(), RequestError> {
     // The device in use removes its own notifications, and silent pushes are rationed.
     let attention = notifier.host.records().fetch::<Attention>(Attention::key_of(user)).await?;
     let in_use = attention.filter(|(attention, _)| now_ms() < attention.until).map(|(attention, _)| attention.login);

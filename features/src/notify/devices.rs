@@ -4,6 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use schema::error::RequestError;
 use schema::level::Capability;
 use schema::record::{Login, NotifyAccount, PushDevice, PushIssuer, StoredNotifyAccount};
 use schema::rest::{CreatePushSubscription, NotifyCapabilities, PushDelivery, PushProvider, PushStatus, PushSubscriptionInfo};
@@ -14,9 +15,9 @@ use url::Url;
 
 use super::subscription::Subscription;
 use super::{Notifier, invalid, plan};
+use crate::now_ms;
 use crate::platform::rows;
 use crate::push::{Payload, PayloadKind, encrypt};
-use crate::{Error, now_ms};
 
 /// Tells the user's other devices to start reporting attention.
 const SIGNAL: &str = "notify.subscriptions";
@@ -30,7 +31,7 @@ pub fn is_live(device: &PushDevice, logins: &[Login], now: u64) -> bool {
 }
 
 impl Notifier {
-    pub async fn capabilities(&self) -> Result<NotifyCapabilities, Error> {
+    pub async fn capabilities(&self) -> Result<NotifyCapabilities, RequestError> {
         let gateway = self.gateway().await?;
         Ok(NotifyCapabilities {
             vapid_key: gateway.web.public_key.clone(),
@@ -39,7 +40,7 @@ impl Notifier {
         })
     }
 
-    pub async fn list_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscriptionInfo>, Error> {
+    pub async fn list_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscriptionInfo>, RequestError> {
         Ok(self.live_subscriptions(user).await?.into_iter().map(Subscription::into_info).collect())
     }
 
@@ -50,9 +51,9 @@ impl Notifier {
         login: LoginId,
         key: Option<IntegrationId>,
         request: CreatePushSubscription,
-    ) -> Result<PushSubscriptionInfo, Error> {
+    ) -> Result<PushSubscriptionInfo, RequestError> {
         let stored = self.host.records().fetch::<Login>(Login::key_of(user, login)).await?;
-        let (login, _) = stored.ok_or_else(|| Error::new(ErrorCode::Forbidden, "only a signed-in device can receive pushes"))?;
+        let (login, _) = stored.ok_or_else(|| RequestError::new(ErrorCode::Forbidden, "only a signed-in device can receive pushes"))?;
         let data_only = request.data_only.unwrap_or(false);
         // Tokens that name no device share one login, whichever of the user's phones holds them.
         let is_login_shared = login.device == DeviceId::default();
@@ -80,7 +81,7 @@ impl Notifier {
         subscription: &Subscription,
         key: Option<IntegrationId>,
         is_login_shared: bool,
-    ) -> Result<NotifyAccount, Error> {
+    ) -> Result<NotifyAccount, RequestError> {
         let user = subscription.user;
         let device = &subscription.device;
         let (_, ended) = self.partition_devices(user).await?;
@@ -108,7 +109,7 @@ impl Notifier {
         stored
     }
 
-    pub async fn unsubscribe(&self, user: UserId, id: &str) -> Result<(), Error> {
+    pub async fn unsubscribe(&self, user: UserId, id: &str) -> Result<(), RequestError> {
         let removal = self.update(user, |account| {
             let index = account.devices.iter().position(|device| device.id == id).ok_or(ErrorCode::NotFound)?;
             account.devices.remove(index);
@@ -117,22 +118,22 @@ impl Notifier {
         removal.await.map(drop)
     }
 
-    pub async fn test(&self, user: UserId) -> Result<Vec<PushDelivery>, Error> {
+    pub async fn test(&self, user: UserId) -> Result<Vec<PushDelivery>, RequestError> {
         let sends: Vec<_> = self.live_subscriptions(user).await?.into_iter().map(|live| self.test_device(live)).collect();
         try_join_all(sends).await
     }
 
     /// Keeps a subscription that was registered again since the push.
-    pub(super) async fn remove_dead_device(&self, user: UserId, dead: &PushDevice) -> Result<(), Error> {
+    pub(super) async fn remove_dead_device(&self, user: UserId, dead: &PushDevice) -> Result<(), RequestError> {
         self.edit(user, |account| account.devices.retain(|device| device != dead)).await.map(drop)
     }
 
-    pub(super) async fn live_subscriptions(&self, user: UserId) -> Result<Vec<Subscription>, Error> {
+    pub(super) async fn live_subscriptions(&self, user: UserId) -> Result<Vec<Subscription>, RequestError> {
         Ok(self.partition_devices(user).await?.0)
     }
 
     /// The user's live and ended subscriptions.
-    async fn partition_devices(&self, user: UserId) -> Result<(Vec<Subscription>, Vec<PushDevice>), Error> {
+    async fn partition_devices(&self, user: UserId) -> Result<(Vec<Subscription>, Vec<PushDevice>), RequestError> {
         let StoredNotifyAccount { record: NotifyAccount { devices, .. }, extra } = self.stored_account(user).await?;
         let keys = devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins: Vec<Login> = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
@@ -142,7 +143,7 @@ impl Notifier {
         Ok((live.into_iter().map(|device| Subscription::new(user, device, &extra, &self.config.api_keys)).collect(), ended))
     }
 
-    async fn test_device(&self, subscription: Subscription) -> Result<PushDelivery, Error> {
+    async fn test_device(&self, subscription: Subscription) -> Result<PushDelivery, RequestError> {
         let result = subscription.send(self.gateway().await?, &Payload::new(PayloadKind::Test, RoomId::default(), 0)).await;
         let Subscription { user, device, .. } = subscription;
         let delivery = plan::finish(plan::begin(&device, None, now_ms()), result, now_ms());
@@ -154,7 +155,7 @@ impl Notifier {
     }
 }
 
-fn parse_device(request: CreatePushSubscription, login: Login) -> Result<PushDevice, Error> {
+fn parse_device(request: CreatePushSubscription, login: Login) -> Result<PushDevice, RequestError> {
     let provider = request.provider.unwrap_or(PushProvider::Web);
     let (address, p256dh, auth) = match (provider, request.endpoint, request.keys, request.token) {
         (PushProvider::Web, Some(endpoint), Some(keys), None) => (endpoint, decode_key(&keys.p256dh), decode_key(&keys.auth)),

@@ -1,5 +1,6 @@
 //! The e-mail digest of missed mentions. Each interval's mentions get one more interval to be read before they are mailed.
 
+use schema::error::RequestError;
 use schema::record::{InboxRow, NotifyAccount, VerifiedEmail};
 use schema::rest::ActivityKind;
 use schema::{ErrorCode, UserId};
@@ -10,7 +11,7 @@ use super::outbox::GIVE_UP_MS;
 use super::tasks::Task;
 use super::watermark::Watermark;
 use crate::mail::{Block, Email, Permit, SEND_TIMEOUT};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 const LISTED_MAX: usize = 20;
 const LEASE_MS: u64 = 2 * SEND_TIMEOUT.as_millis() as u64;
@@ -45,7 +46,7 @@ impl Notifier {
         Ok(self.outbox.push_digest(user, until).await?)
     }
 
-    async fn digest(&self, user: UserId, until: u64) -> Result<Option<Digest>, Error> {
+    async fn digest(&self, user: UserId, until: u64) -> Result<Option<Digest>, RequestError> {
         let account = self.account(user).await?;
         let is_wanted = account.preferences.email_digest && now_ms() < until + GIVE_UP_MS;
         let Some(email) = account.email.clone().filter(|_| is_wanted) else { return Ok(None) };
@@ -69,7 +70,7 @@ impl Notifier {
                 || Watermark::digested(current) != Watermark::digested(&account)
                 || current.email != account.email
             {
-                return Err(Error::new(ErrorCode::Busy, "another job is sending this digest"));
+                return Err(RequestError::new(ErrorCode::Busy, "another job is sending this digest"));
             }
             current.digest_lease = now_ms() + LEASE_MS;
             Ok(())
@@ -91,7 +92,7 @@ impl Notifier {
     }
 
     /// Newest first.
-    async fn missed_mentions(&self, account: &NotifyAccount, rows: &[InboxRow]) -> Result<Vec<Subject>, Error> {
+    async fn missed_mentions(&self, account: &NotifyAccount, rows: &[InboxRow]) -> Result<Vec<Subject>, RequestError> {
         let user = account.user;
         let mut missed = Vec::new();
         let situation = Situation { user, ..Situation::default() };
@@ -113,7 +114,7 @@ impl Notifier {
         Ok(missed)
     }
 
-    async fn digest_letter(&self, missed: &[Subject], email: &VerifiedEmail, hide_previews: bool) -> Result<Email, Error> {
+    async fn digest_letter(&self, missed: &[Subject], email: &VerifiedEmail, hide_previews: bool) -> Result<Email, RequestError> {
         let subject = format!("You have {} unread mention{} in Hubbub", missed.len(), if missed.len() == 1 { "" } else { "s" });
         let mut blocks = vec![Block::Text(format!("{subject}."))];
         for message in missed.iter().take(if hide_previews { 0 } else { LISTED_MAX }).rev() {

@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use schema::error::RequestError;
 use schema::record::{Basis, Ceiling, EmailOwner, Issuer, PasswordReset, PendingEmail, User, VerifiedEmail};
 use schema::rest::{EmailStatus, PasswordResetCode};
 use schema::{ErrorCode, InviteId, RoomId, UserId};
@@ -12,8 +13,8 @@ use store::{Expect, RecordsExt};
 use super::purpose::Purpose;
 use super::{Notifier, preferences};
 use crate::mail::{Block, Email, Mailer, parse_address};
+use crate::now_ms;
 use crate::platform::credentials;
-use crate::{Error, now_ms};
 
 const VERIFY_TIMEOUT_MS: u64 = 24 * 3600 * 1000;
 /// Ends the verification code, and then the unsubscribe code, of an address that cannot reset the password.
@@ -21,14 +22,14 @@ const NO_RECOVERY: &[u8] = b"n";
 
 impl Notifier {
     /// Errors: `forbidden` if e-mail is not configured.
-    pub fn mailer(&self) -> Result<&Mailer, Error> {
+    pub fn mailer(&self) -> Result<&Mailer, RequestError> {
         self.config
             .mailer
             .as_ref()
-            .ok_or_else(|| Error::new(ErrorCode::Forbidden, "this server sends no e-mail; an operator can set `mail.smtp_url`"))
+            .ok_or_else(|| RequestError::new(ErrorCode::Forbidden, "this server sends no e-mail; an operator can set `mail.smtp_url`"))
     }
 
-    pub async fn email_status(&self, user: UserId) -> Result<EmailStatus, Error> {
+    pub async fn email_status(&self, user: UserId) -> Result<EmailStatus, RequestError> {
         let account = self.account(user).await?;
         let pending = account.pending_email.filter(|pending| now_ms() < pending.expires_at);
         let epoch = if pending.is_some() { credentials::basis(self.host.records(), user).await?.epoch } else { 0 };
@@ -38,7 +39,7 @@ impl Notifier {
 
     /// The current address stays in use until the new one is verified. The link ends with `basis`, which the caller must read before it
     /// checks the user's password. Only an address that was added under a `Full` ceiling can reset the password.
-    pub async fn send_verification_on(&self, basis: Basis, ceiling: Ceiling, user: &User, address: &str) -> Result<(), Error> {
+    pub async fn send_verification_on(&self, basis: Basis, ceiling: Ceiling, user: &User, address: &str) -> Result<(), RequestError> {
         // Only the code's hash is stored, so its holder cannot change the suffix.
         let mark: &[u8] = if ceiling == Ceiling::Full { &[] } else { NO_RECOVERY };
         let code = new_code(user.id, &[&basis.epoch.to_be_bytes(), mark].concat());
@@ -54,11 +55,11 @@ impl Notifier {
         self.send_mail(self.mail(user.id, Purpose::Verification, pending.expires_at, &pending.address, &letter)?).await
     }
 
-    pub fn account_of_code(code: &str) -> Result<UserId, Error> {
+    pub fn account_of_code(code: &str) -> Result<UserId, RequestError> {
         user_of(code)
     }
 
-    pub async fn verify_email(&self, code: &str) -> Result<(), Error> {
+    pub async fn verify_email(&self, code: &str) -> Result<(), RequestError> {
         let user = user_of(code)?;
         let pending = self.account(user).await?.pending_email;
         let pending =
@@ -83,7 +84,7 @@ impl Notifier {
 
     /// Stores an address that an identity provider has verified, unless the account has one. It receives digests, but never identifies
     /// the account or resets its password.
-    pub async fn adopt_email(&self, user: UserId, address: &str) -> Result<(), Error> {
+    pub async fn adopt_email(&self, user: UserId, address: &str) -> Result<(), RequestError> {
         let address = parse_address(address)?.to_string();
         let adopted = self.update(user, |account| {
             account.email.get_or_insert_with(|| VerifiedEmail { address: address.clone(), unsubscribe_code: new_code(user, NO_RECOVERY) });
@@ -92,7 +93,7 @@ impl Notifier {
         adopted.await.map(drop)
     }
 
-    pub async fn remove_email(&self, user: UserId) -> Result<(), Error> {
+    pub async fn remove_email(&self, user: UserId) -> Result<(), RequestError> {
         self.release_address(user).await?;
         let removal = self.update(user, |account| {
             (account.email, account.pending_email) = (None, None);
@@ -101,7 +102,7 @@ impl Notifier {
         removal.await.map(drop)
     }
 
-    pub async fn stop_digest(&self, code: &str) -> Result<(), Error> {
+    pub async fn stop_digest(&self, code: &str) -> Result<(), RequestError> {
         let stopped = self.update(user_of(code)?, |account| {
             account.email.as_ref().filter(|email| hash(&email.unsubscribe_code) == hash(code)).ok_or_else(unknown_code)?;
             account.preferences.email_digest = false;
@@ -113,16 +114,16 @@ impl Notifier {
     }
 
     /// The account that most recently verified the address.
-    pub async fn address_owner(&self, address: &str) -> Result<Option<UserId>, Error> {
+    pub async fn address_owner(&self, address: &str) -> Result<Option<UserId>, RequestError> {
         Ok(self.host.records().fetch::<EmailOwner>(EmailOwner::key_of(address)).await?.map(|(owner, _)| owner.user))
     }
 
     /// The verified address, if it may receive reset links.
-    pub async fn recovery_address(&self, user: UserId) -> Result<Option<String>, Error> {
+    pub async fn recovery_address(&self, user: UserId) -> Result<Option<String>, RequestError> {
         Ok(self.account(user).await?.email.filter(|email| suffix_of(&email.unsubscribe_code) != NO_RECOVERY).map(|email| email.address))
     }
 
-    pub async fn queue_password_reset(&self, user: &User, address: &str, reset: &PasswordResetCode) -> Result<(), Error> {
+    pub async fn queue_password_reset(&self, user: &User, address: &str, reset: &PasswordResetCode) -> Result<(), RequestError> {
         self.queue_mail(self.mail(user.id, Purpose::Reset, reset.expires_at, address, &self.reset_letter(user, &reset.code))?).await
     }
 
@@ -132,7 +133,13 @@ impl Notifier {
     }
 
     /// Retries while the link is usable. `workspace` is the id and name of the link's workspace, or `None` for a sign-up invitation.
-    pub async fn mail_invitation(&self, by: &User, address: &str, workspace: Option<(RoomId, String)>, code: &str) -> Result<(), Error> {
+    pub async fn mail_invitation(
+        &self,
+        by: &User,
+        address: &str,
+        workspace: Option<(RoomId, String)>,
+        code: &str,
+    ) -> Result<(), RequestError> {
         let id = hash(code).first_chunk().copied().map(InviteId::from_bytes).ok_or_else(unknown_code)?;
         let (workspace, name) = workspace.unzip();
         let purpose = Purpose::Invitation { workspace, id };
@@ -148,7 +155,7 @@ impl Notifier {
     }
 
     /// For a letter without a link. It is dropped if e-mail is not configured.
-    pub async fn queue_notice(&self, user: UserId, address: &str, letter: &Email) -> Result<(), Error> {
+    pub async fn queue_notice(&self, user: UserId, address: &str, letter: &Email) -> Result<(), RequestError> {
         if self.config.mailer.is_none() {
             return Ok(());
         }
@@ -156,7 +163,7 @@ impl Notifier {
     }
 
     /// Removes the verified address from the index, and cancels a reset link that was sent to it.
-    pub(super) async fn release_address(&self, user: UserId) -> Result<(), Error> {
+    pub(super) async fn release_address(&self, user: UserId) -> Result<(), RequestError> {
         let (records, Some(email)) = (self.host.records(), self.account(user).await?.email) else { return Ok(()) };
         if self.address_owner(&email.address).await? == Some(user) {
             records.delete(EmailOwner::key_of(&email.address)).await?;
@@ -191,7 +198,7 @@ fn issued_at(pending: &PendingEmail) -> u64 {
     pending.expires_at.saturating_sub(VERIFY_TIMEOUT_MS)
 }
 
-fn user_of(code: &str) -> Result<UserId, Error> {
+fn user_of(code: &str) -> Result<UserId, RequestError> {
     let bytes = URL_SAFE_NO_PAD.decode(code).unwrap_or_default();
     bytes.first_chunk().copied().map(UserId::from_bytes).ok_or_else(unknown_code)
 }
@@ -200,6 +207,6 @@ fn hash(code: &str) -> Bytes {
     Bytes::copy_from_slice(&Sha256::digest(code))
 }
 
-fn unknown_code() -> Error {
-    Error::new(ErrorCode::NotFound, "this link is invalid, used or expired")
+fn unknown_code() -> RequestError {
+    RequestError::new(ErrorCode::NotFound, "this link is invalid, used or expired")
 }

@@ -1,5 +1,6 @@
 //! Answers "why was I not notified?".
 
+use schema::error::RequestError;
 use schema::record::{NOTIFY_WEEK_MS, Record, RoomWatcher};
 use schema::rest::{NotifyExplanation, NotifyOutcome as Outcome, NotifyReason as Reason, PushStatus};
 use schema::{ErrorCode, RoomId, UserId};
@@ -8,11 +9,11 @@ use super::decide::{Situation, Subject, decide, notifies};
 use super::plan::{HOLD_MS, Stored};
 use super::recipients::Recipient;
 use super::{Notifier, consumer, expiry};
-use crate::{Error, now_ms};
+use crate::now_ms;
 
 impl Notifier {
     /// The caller must check permissions. Errors: `not_found` if there is no such message.
-    pub async fn explain(&self, user: UserId, room: RoomId, seq: u64) -> Result<NotifyExplanation, Error> {
+    pub async fn explain(&self, user: UserId, room: RoomId, seq: u64) -> Result<NotifyExplanation, RequestError> {
         let subject = self.subject(room, seq).await?.ok_or(ErrorCode::NotFound)?;
         // Read before the outcome, so that a processed message without an outcome certainly has none.
         let is_processed = crate::feed::stored_cursor(&self.host, consumer::NAME, room).await? >= Some(seq);
@@ -47,7 +48,7 @@ impl Notifier {
     }
 
     /// Nothing watches a held push, so a read or a deletion shows only in the current state.
-    async fn explain_active(&self, subject: &Subject, recipient: &Recipient) -> Result<(Outcome, Reason), Error> {
+    async fn explain_active(&self, subject: &Subject, recipient: &Recipient) -> Result<(Outcome, Reason), RequestError> {
         let now = now_ms();
         if now >= subject.at + HOLD_MS {
             return Ok((Outcome::Skipped, Reason::Active));
@@ -59,7 +60,7 @@ impl Notifier {
     }
 
     /// An ordinary post stores nothing for members who are active or did not ask for it.
-    async fn infer(&self, subject: &Subject, recipient: &Recipient, is_processed: bool) -> Result<(Outcome, Reason), Error> {
+    async fn infer(&self, subject: &Subject, recipient: &Recipient, is_processed: bool) -> Result<(Outcome, Reason), RequestError> {
         // What the user is doing now says nothing about the time of the message.
         let has_device = recipient.subscriptions.iter().any(|live| live.device.created_at <= subject.at);
         let situation =

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::try_join_all;
+use schema::error::RequestError;
 use schema::level::Capability;
 use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifyAccount, Record};
 use schema::rest::{ActivityItem, ActivityKind, ActivityPage};
@@ -15,8 +16,8 @@ use store::{Range, RecordsExt, Write};
 use super::decide::Subject;
 use super::watermark::Watermark;
 use super::{Notifier, expiry, invalid, keywords};
+use crate::now_ms;
 use crate::platform::host::empty_if_damaged;
-use crate::{Error, now_ms};
 
 pub const SIGNAL: &str = "notify.activity";
 /// A row names a reaction with text by its seq, so that erasure need not find the row. No reaction contains a space.
@@ -40,7 +41,7 @@ pub fn is_in_use(account: &NotifyAccount) -> bool {
 }
 
 impl Notifier {
-    pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<ActivityPage, Error> {
+    pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<ActivityPage, RequestError> {
         let before = URL_SAFE_NO_PAD.decode(&query.cursor).ok().filter(|sort| matches!(sort.len(), 0 | 24 | 32));
         let before = before.ok_or_else(|| invalid("invalid `cursor`; use the one from the previous page"))?;
         let account = match self.raise_read(user, Watermark::through(1, &[])).await {
@@ -73,7 +74,7 @@ impl Notifier {
         Ok(ActivityPage { items, cursor })
     }
 
-    pub async fn mark_inbox_read(&self, user: UserId, until: u64) -> Result<(), Error> {
+    pub async fn mark_inbox_read(&self, user: UserId, until: u64) -> Result<(), RequestError> {
         let until = until.min(now_ms() + CLOCK_MARGIN_MS);
         let rows = self.inbox_rows(user, until, (until + 1).to_be_bytes().to_vec()).await?;
         self.raise_read(user, Watermark::through(until, &rows)).await?;
@@ -81,7 +82,7 @@ impl Notifier {
         Ok(())
     }
 
-    async fn raise_read(&self, user: UserId, mark: Watermark) -> Result<NotifyAccount, Error> {
+    async fn raise_read(&self, user: UserId, mark: Watermark) -> Result<NotifyAccount, RequestError> {
         let raise = move |account: &mut NotifyAccount| {
             let Watermark { at, ties } = Watermark::read(account).further(mark.clone());
             (account.activity_read, account.activity_read_ties) = (at, ties);
@@ -109,7 +110,7 @@ impl Notifier {
     }
 
     /// The row's message, if the entry still applies and the user may see it. A mention also applies if it has one of `words`.
-    pub(super) async fn resolve(&self, row: &InboxRow, words: &[String]) -> Result<Option<Subject>, Error> {
+    pub(super) async fn resolve(&self, row: &InboxRow, words: &[String]) -> Result<Option<Subject>, RequestError> {
         let Some((subject, _)) = empty_if_damaged(self.message(row.room, row.seq).await)? else { return Ok(None) };
         if subject.text.is_none()
             || self.access(&subject, &[row.user]).await? != [true]
@@ -132,7 +133,7 @@ impl Notifier {
     }
 
     /// `None` if the row is not about a reaction, or the reaction was redacted.
-    async fn reaction(&self, row: &InboxRow) -> Result<Option<String>, Error> {
+    async fn reaction(&self, row: &InboxRow) -> Result<Option<String>, RequestError> {
         let seq = row.emoji.as_deref().and_then(|emoji| emoji.strip_prefix(BY_SEQ)?.parse::<u64>().ok());
         let Some(seq) = seq else { return Ok(row.emoji.clone()) };
         Ok(match self.host.surviving_events_unchecked(row.room, seq, seq).await?.first().map(|event| &event.body) {
@@ -141,7 +142,7 @@ impl Notifier {
         })
     }
 
-    async fn item(&self, row: &InboxRow, account: &NotifyAccount) -> Result<Option<ActivityItem>, Error> {
+    async fn item(&self, row: &InboxRow, account: &NotifyAccount) -> Result<Option<ActivityItem>, RequestError> {
         let Some(subject) = self.resolve(row, &account.preferences.keywords).await? else { return Ok(None) };
         let preview = self.preview(&subject).await?.text;
         let is_marked_read = Watermark::read(account).covers(row);

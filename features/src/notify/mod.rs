@@ -47,6 +47,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{User, VapidKey};
 use schema::{ErrorCode, UserId};
@@ -61,7 +62,7 @@ use crate::outbound::Outbound;
 use crate::platform::cache::{self, Expiring};
 use crate::push::{Gateway, Mobile, WebPush};
 use crate::server_api::ApiKeys;
-use crate::{Error, Host, feed, jobs, now_ms};
+use crate::{Host, feed, jobs, now_ms};
 
 pub use claim::ClaimDelivery;
 pub(crate) use claim::StoredAuthor;
@@ -171,14 +172,14 @@ impl Notifier {
         tokio::join!(events, self.claim_earlier_devices());
     }
 
-    async fn gateway(&self) -> Result<&Arc<Gateway>, Error> {
+    async fn gateway(&self) -> Result<&Arc<Gateway>, RequestError> {
         Ok(&self.ready().await?.0)
     }
 
-    async fn ready(&self) -> Result<&(Arc<Gateway>, u64), Error> {
+    async fn ready(&self) -> Result<&(Arc<Gateway>, u64), RequestError> {
         self.ready.get_or_try_init(|| self.open_gateway()).await.map_err(|error| {
             tracing::warn!(%error, "cannot load the VAPID key; retrying");
-            Error::from(ErrorCode::Unavailable)
+            RequestError::from(ErrorCode::Unavailable)
         })
     }
 
@@ -197,8 +198,8 @@ impl Notifier {
     }
 }
 
-fn invalid(detail: impl Into<String>) -> Error {
-    Error::new(ErrorCode::BadRequest, detail)
+fn invalid(detail: impl Into<String>) -> RequestError {
+    RequestError::new(ErrorCode::BadRequest, detail)
 }
 
 /// The first sort key after `sort`.

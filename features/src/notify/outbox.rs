@@ -9,6 +9,7 @@ use anyhow::ensure;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, JobId, UserId};
 use serde::{Deserialize, Serialize};
@@ -17,7 +18,7 @@ use super::Notifier;
 use super::purpose::Purpose;
 use crate::jobs::{self, Handler, Job, Queue};
 use crate::mail::{Email, Permit, Priority, SendError};
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 pub(super) const GIVE_UP_MS: u64 = 3 * 24 * 3600 * 1000;
 /// How long a request waits for a free connection before it leaves its message to the queue.
@@ -71,12 +72,12 @@ impl Outbox {
         if priority == Priority::Urgent { &self.urgent } else { &self.bulk }
     }
 
-    async fn push(&self, priority: Priority, item: Item) -> Result<(), Error> {
+    async fn push(&self, priority: Priority, item: Item) -> Result<(), RequestError> {
         self.queue(priority).schedule(0, to_msgpack(&item)).await?;
         Ok(())
     }
 
-    pub async fn push_digest(&self, user: UserId, until: u64) -> Result<(), Error> {
+    pub async fn push_digest(&self, user: UserId, until: u64) -> Result<(), RequestError> {
         self.push(Priority::Bulk, Item::Digest { user, until }).await
     }
 
@@ -91,17 +92,17 @@ impl Outbox {
 }
 
 impl Notifier {
-    pub(super) fn mail(&self, user: UserId, purpose: Purpose, expires_at: u64, to: &str, letter: &Email) -> Result<Mail, Error> {
+    pub(super) fn mail(&self, user: UserId, purpose: Purpose, expires_at: u64, to: &str, letter: &Email) -> Result<Mail, RequestError> {
         Ok(Mail { user, purpose, expires_at, created_at: now_ms(), sealed: self.mailer()?.seal(to, letter) })
     }
 
     /// On success the mail is durable.
-    pub(super) async fn queue_mail(&self, mail: Mail) -> Result<(), Error> {
+    pub(super) async fn queue_mail(&self, mail: Mail) -> Result<(), RequestError> {
         self.outbox.push(mail.purpose.priority(), Item::Mail(mail)).await
     }
 
     /// Makes the first attempt at once, for a caller that reports failures. A mail that the server defers is queued, and counts as sent.
-    pub(super) async fn send_mail(&self, mail: Mail) -> Result<(), Error> {
+    pub(super) async fn send_mail(&self, mail: Mail) -> Result<(), RequestError> {
         if self.config.outbound.is_paused() {
             return self.queue_mail(mail).await;
         }
@@ -112,7 +113,10 @@ impl Notifier {
                 Err(SendError::Refused(error) | SendError::Misconfigured(error)) => return Err(error),
                 Err(SendError::Deferred) => {}
                 Err(SendError::Unreachable) => {
-                    result = Err(Error::new(ErrorCode::Unavailable, "the mail server is not available; the e-mail is queued for a retry"));
+                    result = Err(RequestError::new(
+                        ErrorCode::Unavailable,
+                        "the mail server is not available; the e-mail is queued for a retry",
+                    ));
                 }
             }
         }
@@ -126,13 +130,13 @@ impl Notifier {
     }
 
     /// A request never waits behind bulk mail, even if its retries will.
-    async fn admit_request(&self, mail: &Mail) -> Result<Option<Permit>, Error> {
+    async fn admit_request(&self, mail: &Mail) -> Result<Option<Permit>, RequestError> {
         let Ok(mut permit) = tokio::time::timeout(ADMISSION_WAIT, self.mailer()?.admit(Priority::Urgent)).await else { return Ok(None) };
         permit.priority = mail.purpose.priority();
         Ok(Some(permit))
     }
 
-    async fn attempt(&self, permit: Permit, mail: &Mail) -> Result<Result<(), SendError>, Error> {
+    async fn attempt(&self, permit: Permit, mail: &Mail) -> Result<Result<(), SendError>, RequestError> {
         let mailer = self.mailer()?;
         let result = match mailer.open(&mail.sealed) {
             Some((to, letter)) => mailer.deliver(permit, &to, &letter).await,
@@ -143,7 +147,7 @@ impl Notifier {
     }
 
     /// Whether the mail is no longer worth sending. If so, that is its result.
-    async fn abandon(&self, mail: &Mail) -> Result<bool, Error> {
+    async fn abandon(&self, mail: &Mail) -> Result<bool, RequestError> {
         if now_ms() < mail.expires_at.min(mail.created_at + GIVE_UP_MS) && self.is_current(mail).await? {
             return Ok(false);
         }
@@ -184,7 +188,7 @@ impl Notifier {
 }
 
 fn abandoned(reason: &str) -> SendError {
-    SendError::Refused(Error::new(ErrorCode::NotFound, reason))
+    SendError::Refused(RequestError::new(ErrorCode::NotFound, reason))
 }
 
 struct Sender(Arc<Notifier>);

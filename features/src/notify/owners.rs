@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::{Key, NotifyAccount, PushBackfill, PushClaim, PushDevice, Record, Table};
 use schema::rest::PushProvider;
 use schema::timing::Backoff;
@@ -14,10 +15,10 @@ use store::{Expect, RecordsExt};
 use url::{Position, Url};
 
 use super::Notifier;
+use crate::now_ms;
 use crate::platform::batches::in_batches;
 use crate::platform::host::empty_if_damaged;
 use crate::platform::{SERVER, rows};
-use crate::{Error, now_ms};
 
 const ACCOUNTS_PAGE: usize = 500;
 const ACCOUNTS_AT_ONCE: usize = 16;
@@ -39,7 +40,7 @@ fn digest_of(device: &PushDevice) -> AddressDigest {
 
 impl Notifier {
     /// Takes the address from its owner. It must precede the storing of the subscription.
-    pub(super) async fn claim_device(&self, user: UserId, device: &PushDevice) -> Result<(), Error> {
+    pub(super) async fn claim_device(&self, user: UserId, device: &PushDevice) -> Result<(), RequestError> {
         let digest = digest_of(device);
         // The previous owner's node may have had a clock that was ahead.
         let at = self.claims(&digest).await?.iter().map(|claim| claim.at + 1).fold(now_ms(), u64::max);
@@ -48,7 +49,7 @@ impl Notifier {
     }
 
     /// Must follow the storing of the subscription. It removes it again if another user has claimed the address meanwhile.
-    pub(super) async fn confirm_device(&self, user: UserId, device: &PushDevice) -> Result<(), Error> {
+    pub(super) async fn confirm_device(&self, user: UserId, device: &PushDevice) -> Result<(), RequestError> {
         let digest = digest_of(device);
         // Without a claim, a later owner has come and gone since `claim_device`.
         if self.claims(&digest).await?.is_empty() {
@@ -69,7 +70,7 @@ impl Notifier {
     }
 
     /// Deletes the claims of the addresses that `before` has and `after` lacks.
-    pub(super) async fn release_devices(&self, user: UserId, before: &[PushDevice], after: &[PushDevice]) -> Result<(), Error> {
+    pub(super) async fn release_devices(&self, user: UserId, before: &[PushDevice], after: &[PushDevice]) -> Result<(), RequestError> {
         let kept: Vec<AddressDigest> = after.iter().map(digest_of).collect();
         for digest in before.iter().map(digest_of).filter(|digest| !kept.contains(digest)) {
             self.host.records().delete(PushClaim::key_of(&digest, user)).await?;
@@ -77,12 +78,12 @@ impl Notifier {
         Ok(())
     }
 
-    async fn claims(&self, digest: &AddressDigest) -> Result<Vec<PushClaim>, Error> {
+    async fn claims(&self, digest: &AddressDigest) -> Result<Vec<PushClaim>, RequestError> {
         rows::list(&self.host, PushClaim::key_of(digest, UserId::default())).await
     }
 
     /// Removes the address from every claimant but the latest. `user` counts as a claimant even if their claim is gone.
-    async fn keep_latest(&self, user: UserId, digest: &AddressDigest) -> Result<(), Error> {
+    async fn keep_latest(&self, user: UserId, digest: &AddressDigest) -> Result<(), RequestError> {
         let claims = self.claims(digest).await?;
         let owner = claims.iter().max_by_key(|claim| (claim.at, claim.user)).map(|claim| claim.user);
         let others = claims.iter().map(|claim| claim.user).filter(|claimant| *claimant != user);
@@ -111,7 +112,7 @@ impl Notifier {
     }
 
     /// Advances `after`, so that a retry repeats only the page that failed.
-    async fn try_backfill(&self, after: &mut Key) -> Result<bool, Error> {
+    async fn try_backfill(&self, after: &mut Key) -> Result<bool, RequestError> {
         let records = self.host.records();
         if records.get(PushBackfill::key_of()).await?.is_some() {
             return Ok(true);
@@ -131,7 +132,7 @@ impl Notifier {
         Ok(true)
     }
 
-    async fn claim_stored_devices(&self, key: Key) -> Result<(), Error> {
+    async fn claim_stored_devices(&self, key: Key) -> Result<(), RequestError> {
         let records = self.host.records();
         let Some((account, _)) = empty_if_damaged(records.fetch::<NotifyAccount>(key).await)? else { return Ok(()) };
         for device in &account.devices {

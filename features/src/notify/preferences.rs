@@ -1,10 +1,10 @@
 //! Validates and stores preferences, and tells the user's other devices.
 
+use schema::error::RequestError;
 use schema::rest::{NotifyLevel, NotifyPreferences, RoomPreference, ThreadPreference, UpdateNotifyPreferences, UpdateRoomPreference};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Notifier, invalid, quiet_hours};
-use crate::Error;
 
 pub const SIGNAL: &str = "notify.preferences";
 const KEYWORDS_MAX: usize = 100;
@@ -13,11 +13,11 @@ const KEYWORD_CHARS_MAX: usize = 100;
 const ENTRIES_MAX: usize = 5_000;
 
 impl Notifier {
-    pub async fn preferences(&self, user: UserId) -> Result<NotifyPreferences, Error> {
+    pub async fn preferences(&self, user: UserId) -> Result<NotifyPreferences, RequestError> {
         Ok(self.account(user).await?.preferences)
     }
 
-    pub async fn update_preferences(&self, user: UserId, update: UpdateNotifyPreferences) -> Result<NotifyPreferences, Error> {
+    pub async fn update_preferences(&self, user: UserId, update: UpdateNotifyPreferences) -> Result<NotifyPreferences, RequestError> {
         let keywords = update.keywords.as_deref().map(clean_keywords).transpose()?;
         update.quiet_hours.as_ref().map(quiet_hours::parse).transpose().map_err(invalid)?;
         let account = self.edit(user, |account| {
@@ -40,7 +40,7 @@ impl Notifier {
     }
 
     /// The caller must check that the user can read the room.
-    pub async fn update_room(&self, user: UserId, room: RoomId, update: UpdateRoomPreference) -> Result<NotifyPreferences, Error> {
+    pub async fn update_room(&self, user: UserId, room: RoomId, update: UpdateRoomPreference) -> Result<NotifyPreferences, RequestError> {
         let change = self.change_room(user, room, |preferences| {
             let unset = RoomPreference { room, level: NotifyLevel::Default, muted: false, favourite: false };
             let old = preferences.rooms.iter().find(|own| own.room == room).unwrap_or(&unset);
@@ -59,7 +59,13 @@ impl Notifier {
     }
 
     /// The caller must check that the user can read the room.
-    pub async fn set_thread_level(&self, user: UserId, room: RoomId, root: u64, level: NotifyLevel) -> Result<NotifyPreferences, Error> {
+    pub async fn set_thread_level(
+        &self,
+        user: UserId,
+        room: RoomId,
+        root: u64,
+        level: NotifyLevel,
+    ) -> Result<NotifyPreferences, RequestError> {
         self.message(room, root).await?.ok_or(ErrorCode::NotFound)?;
         let change = self.change_room(user, room, |preferences| {
             preferences.threads.retain(|own| (own.room, own.root) != (room, root));
@@ -75,7 +81,7 @@ impl Notifier {
         user: UserId,
         room: RoomId,
         change: impl Fn(&mut NotifyPreferences) + Send + Sync,
-    ) -> Result<NotifyPreferences, Error> {
+    ) -> Result<NotifyPreferences, RequestError> {
         let account = self.edit(user, |account| {
             change(&mut account.preferences);
             account.preferences.rooms.truncate(ENTRIES_MAX);
@@ -89,7 +95,7 @@ impl Notifier {
 }
 
 /// Trims keywords and drops empty and repeated ones.
-fn clean_keywords(given: &[String]) -> Result<Vec<String>, Error> {
+fn clean_keywords(given: &[String]) -> Result<Vec<String>, RequestError> {
     if given.len() > KEYWORDS_MAX || given.iter().any(|keyword| keyword.chars().count() > KEYWORD_CHARS_MAX) {
         return Err(invalid(format!("`keywords` accepts at most {KEYWORDS_MAX} entries of {KEYWORD_CHARS_MAX} characters")));
     }

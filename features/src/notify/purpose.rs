@@ -1,12 +1,12 @@
 //! What a queued e-mail is for, which decides its priority and whether it is still worth sending.
 
+use schema::error::RequestError;
 use schema::record::{Granted, Invite, InviteLink, PasswordReset};
 use schema::{InviteId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::Notifier;
 use super::outbox::Mail;
-use crate::Error;
 use crate::mail::Priority;
 use crate::platform::{credentials, rows};
 
@@ -33,7 +33,7 @@ impl Purpose {
 
 impl Notifier {
     /// Whether the account remains, and the mail's link is neither used, replaced nor revoked.
-    pub(super) async fn is_current(&self, mail: &Mail) -> Result<bool, Error> {
+    pub(super) async fn is_current(&self, mail: &Mail) -> Result<bool, RequestError> {
         if self.host.is_erased(mail.user).await? || (mail.purpose != Purpose::Notice && self.host.is_disabled(mail.user).await?) {
             return Ok(false);
         }
@@ -41,7 +41,7 @@ impl Notifier {
     }
 
     /// The expiry of the link that now serves the purpose, if there is one.
-    pub(super) async fn link_expiry(&self, user: UserId, purpose: Purpose) -> Result<Option<u64>, Error> {
+    pub(super) async fn link_expiry(&self, user: UserId, purpose: Purpose) -> Result<Option<u64>, RequestError> {
         let host = &self.host;
         Ok(match purpose {
             Purpose::Notice => Some(u64::MAX),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use schema::UserId;
 use schema::client::Status;
+use schema::error::RequestError;
 use schema::record::{ChosenStatus, Marker};
 use schema::rest::NotifyReason;
 use store::RecordsExt;
@@ -17,9 +18,9 @@ use super::dispatch::Cause;
 use super::plan::{HOLD_MS, Stored};
 use super::profiles::Profile;
 use super::subscription::Subscription;
+use crate::now_ms;
 use crate::platform::batches::in_batches;
 use crate::server_api::ApiKeys;
-use crate::{Error, now_ms};
 
 /// A new message of this age is taken to be unread by a user who is not active, which saves a read.
 const UNREAD_FOR_MS: u64 = 2_000;
@@ -74,12 +75,17 @@ impl Recipient {
 
 impl Notifier {
     /// One recipient for each user, in the same order. `has_read` is left to `load_reads`.
-    pub(super) async fn recipients(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<Recipient>, Error> {
+    pub(super) async fn recipients(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<Recipient>, RequestError> {
         self.load_recipients(subject, users, false).await
     }
 
     /// With `may_hold`, nothing is read for a user whose push the cached state holds.
-    pub(super) async fn load_recipients(&self, subject: &Subject, users: &[UserId], may_hold: bool) -> Result<Vec<Recipient>, Error> {
+    pub(super) async fn load_recipients(
+        &self,
+        subject: &Subject,
+        users: &[UserId],
+        may_hold: bool,
+    ) -> Result<Vec<Recipient>, RequestError> {
         let access = self.access(subject, users).await?;
         let loads: Vec<_> = users.iter().zip(access).map(|(user, access)| self.recipient(subject, *user, access, may_hold)).collect();
         let mut recipients = in_batches(CONCURRENT_USERS, loads).await?;
@@ -167,7 +173,7 @@ impl Notifier {
         Ok(marker.is_some_and(|(marker, _)| marker.seq >= subject.seq))
     }
 
-    async fn recipient(&self, subject: &Subject, user: UserId, has_access: bool, may_hold: bool) -> Result<Recipient, Error> {
+    async fn recipient(&self, subject: &Subject, user: UserId, has_access: bool, may_hold: bool) -> Result<Recipient, RequestError> {
         let blocks_author = self.blocks.silences(user, subject.author, subject.room).await?;
         let situation = Situation { user, has_access, blocks_author, ..Situation::default() };
         match self.cached_profile(user).filter(|_| may_hold) {
@@ -176,13 +182,13 @@ impl Notifier {
         }
     }
 
-    async fn reread_recipient(&self, recipient: &mut Recipient, status: Option<Status>) -> Result<(), Error> {
+    async fn reread_recipient(&self, recipient: &mut Recipient, status: Option<Status>) -> Result<(), RequestError> {
         *recipient = self.read_recipient(recipient.situation).await?;
         recipient.apply_presence(status);
         Ok(())
     }
 
-    async fn read_recipient(&self, situation: Situation) -> Result<Recipient, Error> {
+    async fn read_recipient(&self, situation: Situation) -> Result<Recipient, RequestError> {
         let mut recipient = Recipient::new(situation, self.profile(situation.user).await?, false, &self.config.api_keys);
         if recipient.situation.has_device {
             recipient.situation.is_busy = self.is_busy(situation.user).await?;

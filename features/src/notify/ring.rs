@@ -1,13 +1,14 @@
 //! Pushes for calls, reports and reminders. They are not retried: a late ring is worse than none, and the others wait in their lists.
 
 use futures_util::future::join_all;
+use schema::error::RequestError;
 use schema::rest::NotifyPreferences;
 use schema::{RoomId, UserId};
 
 use super::decide::{Situation, decide};
 use super::{Notifier, quiet_hours};
+use crate::now_ms;
 use crate::push::{Payload, PayloadKind, accepts_silent_push};
-use crate::{Error, now_ms};
 
 pub(super) fn is_quiet(preferences: &NotifyPreferences) -> bool {
     let now = now_ms();
@@ -16,7 +17,7 @@ pub(super) fn is_quiet(preferences: &NotifyPreferences) -> bool {
 
 impl Notifier {
     /// Tells moderators that a scope has a new report. The push has no names or text.
-    pub async fn push_report(&self, scope: RoomId, users: &[UserId]) -> Result<(), Error> {
+    pub async fn push_report(&self, scope: RoomId, users: &[UserId]) -> Result<(), RequestError> {
         let payload = Payload::new(PayloadKind::Report, scope, 0);
         for account in self.accounts(users).await?.into_iter().flatten() {
             if !is_quiet(&account.preferences) {
@@ -29,7 +30,7 @@ impl Notifier {
     }
 
     /// The user asked for this push, so the room's level and mute do not apply.
-    pub(crate) async fn push_reminder(&self, user: UserId, room: RoomId, seq: u64) -> Result<(), Error> {
+    pub(crate) async fn push_reminder(&self, user: UserId, room: RoomId, seq: u64) -> Result<(), RequestError> {
         let Some((subject, _)) = self.message(room, seq).await? else { return Ok(()) };
         let Some(recipient) = self.recipients(&subject, &[user]).await?.pop() else { return Ok(()) };
         let preferences = &recipient.profile.account.preferences;
@@ -47,7 +48,14 @@ impl Notifier {
     }
 
     /// `seq` is the message that records the call's start, or 0. A call notifies like a mention, but also while the user is active.
-    pub(crate) async fn push_call(&self, kind: PayloadKind, room: RoomId, seq: u64, caller: UserId, users: &[UserId]) -> Result<(), Error> {
+    pub(crate) async fn push_call(
+        &self,
+        kind: PayloadKind,
+        room: RoomId,
+        seq: u64,
+        caller: UserId,
+        users: &[UserId],
+    ) -> Result<(), RequestError> {
         let Some(mut subject) = self.call(room, seq, caller).await? else { return Ok(()) };
         let hidden = Payload::new(kind, room, seq);
         let named = hidden.clone().with_preview(&self.preview(&subject).await?.title, "");

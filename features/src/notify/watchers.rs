@@ -5,6 +5,7 @@
 
 use futures_util::future::try_join_all;
 use schema::content::Thread;
+use schema::error::RequestError;
 use schema::record::{NotifyAccount, Record, RoomWatcher};
 use schema::rest::NotifyLevel;
 use schema::{RoomId, RoomKind, UserId};
@@ -69,7 +70,7 @@ impl Source for Watchers {
         watchers.iter().any(|watcher| watcher.user == user)
     }
 
-    async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, crate::Error> {
+    async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, RequestError> {
         let room = RoomId(room);
         let range = Range::all(RoomWatcher { room, user: UserId::default() }.key(), PAGE);
         let mut watchers = Vec::new();
@@ -108,7 +109,7 @@ impl Notifier {
     }
 
     /// Releases before 0.4 indexed only users with a device. This adds the missing rows of any other user who has keywords.
-    pub(super) async fn index_earlier_keywords(&self, account: &NotifyAccount) -> Result<(), crate::Error> {
+    pub(super) async fn index_earlier_keywords(&self, account: &NotifyAccount) -> Result<(), RequestError> {
         let user = account.user;
         if !account.devices.is_empty() || account.preferences.keywords.is_empty() || self.keywords_checked.get(&user).is_some() {
             return Ok(());

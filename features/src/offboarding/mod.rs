@@ -5,6 +5,7 @@
 
 mod worker;
 
+use schema::error::RequestError;
 use schema::record::{TenancyKind, TenantState};
 use schema::rest::{TenantErasure, TenantStatus};
 use schema::wire::to_msgpack;
@@ -17,7 +18,7 @@ use crate::moderation::{Moderation, Settings};
 use crate::platform::lifecycle::{BoxFuture, RoomData};
 use crate::platform::rows;
 use crate::tenants::{self, Tenants};
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 #[derive(Clone)]
 pub struct Offboarding {
@@ -34,12 +35,12 @@ impl Offboarding {
     }
 
     /// Answers from the node's cache. Errors: `Forbidden` if the tenant is suspended.
-    pub async fn require_active(&self, workspace: RoomId) -> Result<(), Error> {
+    pub async fn require_active(&self, workspace: RoomId) -> Result<(), RequestError> {
         if self.settings.is_suspended(workspace).await? { Err(tenants::suspension_error()) } else { Ok(()) }
     }
 
     /// Errors: `NotFound` unless the room is or was a workspace.
-    pub async fn status(&self, workspace: RoomId) -> Result<TenantStatus, Error> {
+    pub async fn status(&self, workspace: RoomId) -> Result<TenantStatus, RequestError> {
         self.require_workspace(workspace).await?;
         let state = tenants::state_of(&self.host, workspace).await?;
         let suspended = state.suspended || self.host.is_deleted(workspace).await?;
@@ -47,19 +48,22 @@ impl Offboarding {
     }
 
     /// A repeated call signs the users out again, which completes an interrupted one.
-    pub async fn suspend(&self, workspace: RoomId) -> Result<TenantStatus, Error> {
+    pub async fn suspend(&self, workspace: RoomId) -> Result<TenantStatus, RequestError> {
         self.require_workspace(workspace).await?;
         self.start_suspension(workspace).await?;
         self.status(workspace).await
     }
 
     /// Errors: `Forbidden` if the workspace is deleted or the tenant's erasure has been requested.
-    pub async fn resume(&self, workspace: RoomId) -> Result<TenantStatus, Error> {
+    pub async fn resume(&self, workspace: RoomId) -> Result<TenantStatus, RequestError> {
         self.require_workspace(workspace).await?;
         let is_deleted = self.host.is_deleted(workspace).await?;
         let resume = move |state: &mut TenantState| {
             if is_deleted || state.erasure.is_some() {
-                return Err(Error::new(ErrorCode::Forbidden, "a tenant that is erased, or whose workspace is deleted, cannot be resumed"));
+                return Err(RequestError::new(
+                    ErrorCode::Forbidden,
+                    "a tenant that is erased, or whose workspace is deleted, cannot be resumed",
+                ));
             }
             state.suspended = false;
             Ok(())
@@ -70,7 +74,7 @@ impl Offboarding {
     }
 
     /// A repeated call goes through the tenant's users and rooms again, and keeps the progress.
-    pub async fn erase(&self, workspace: RoomId) -> Result<TenantStatus, Error> {
+    pub async fn erase(&self, workspace: RoomId) -> Result<TenantStatus, RequestError> {
         self.require_workspace(workspace).await?;
         // The job marks the tenant too, so that a crash cannot leave a marked tenant without a job.
         self.schedule(0, Walk::start(workspace, Step::Keys)).await?;
@@ -79,7 +83,7 @@ impl Offboarding {
     }
 
     /// Suspends the tenant of a deleted workspace. It does nothing for any other room, or for a workspace that owns nothing.
-    pub async fn after_deletion(&self, room: RoomId) -> Result<(), Error> {
+    pub async fn after_deletion(&self, room: RoomId) -> Result<(), RequestError> {
         if self.tenants.of_room(room).await? != Some(room) {
             return Ok(());
         }
@@ -91,7 +95,7 @@ impl Offboarding {
         Ok(())
     }
 
-    async fn start_suspension(&self, workspace: RoomId) -> Result<(), Error> {
+    async fn start_suspension(&self, workspace: RoomId) -> Result<(), RequestError> {
         rows::edit(&self.host, TenantState::initial(workspace), |state: &mut TenantState| state.suspended = true).await?;
         self.settings.reload(workspace);
         Ok(self.schedule(0, Walk::start(workspace, Step::SignOut)).await?)
@@ -112,11 +116,11 @@ impl Offboarding {
         self.queue.schedule_in(delay_ms, to_msgpack(&walk)).await.map(drop)
     }
 
-    async fn require_workspace(&self, workspace: RoomId) -> Result<(), Error> {
+    async fn require_workspace(&self, workspace: RoomId) -> Result<(), RequestError> {
         if self.tenants.of_room(workspace).await? == Some(workspace) {
             return Ok(());
         }
-        Err(Error::new(ErrorCode::NotFound, "no workspace has this id"))
+        Err(RequestError::new(ErrorCode::NotFound, "no workspace has this id"))
     }
 }
 

@@ -4,12 +4,13 @@
 //! address the same room, which accepts one creation. The derivation is keyed, so that no outsider can claim or probe that id.
 
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::rest::OpenedGroup;
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId, limits};
 use uuid::{Builder, Uuid, Version};
 
 use crate::integrations::validate;
-use crate::{Error, Host, derive_cmid};
+use crate::{Host, derive_cmid};
 
 /// A group that is named or changes its members keeps its id, so a set of users has a sequence of ids. Random ones follow this many.
 const DERIVED_IDS: u8 = 250;
@@ -27,9 +28,9 @@ impl Groups {
     }
 
     /// Errors: those of creating a group as the caller.
-    pub async fn open(&self, caller: UserId, mut users: Vec<UserId>) -> Result<OpenedGroup, Error> {
+    pub async fn open(&self, caller: UserId, mut users: Vec<UserId>) -> Result<OpenedGroup, RequestError> {
         if users.len() > limits::CREATE_MEMBERS_MAX {
-            return Err(Error::new(ErrorCode::TooLong, "field `members`: exceeds `create_members_max`"));
+            return Err(RequestError::new(ErrorCode::TooLong, "field `members`: exceeds `create_members_max`"));
         }
         users.push(caller);
         users.sort_unstable();
@@ -49,7 +50,7 @@ impl Groups {
     }
 
     /// The most recently active match. Rooms of the server API and of imports count too.
-    async fn find(&self, caller: UserId, users: &[UserId]) -> Result<Option<RoomId>, Error> {
+    async fn find(&self, caller: UserId, users: &[UserId]) -> Result<Option<RoomId>, RequestError> {
         let mut rooms = self.host.room_states(caller).await?;
         rooms.retain(|state| is_unnamed_group(state.kind, &state.settings) && state.members as usize == users.len());
         rooms.sort_by_key(|state| std::cmp::Reverse(state.at));
@@ -62,7 +63,7 @@ impl Groups {
     }
 
     /// `users` must be distinct. A wrong match would show messages to the wrong users, so the reads must be current.
-    async fn is_group_of(&self, room: RoomId, users: &[UserId]) -> Result<bool, Error> {
+    async fn is_group_of(&self, room: RoomId, users: &[UserId]) -> Result<bool, RequestError> {
         self.host.read_barrier(room).await?;
         let are_members = self.host.are_members(room, users).await?;
         let Some(view) = self.host.room(room).await? else { return Ok(false) };
@@ -74,12 +75,12 @@ impl Groups {
     }
 
     /// Returns `false` if the room exists.
-    async fn create(&self, caller: UserId, room: RoomId, users: &[UserId]) -> Result<bool, Error> {
+    async fn create(&self, caller: UserId, room: RoomId, users: &[UserId]) -> Result<bool, RequestError> {
         let members = users.iter().copied().filter(|user| *user != caller).collect();
         let command = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members };
         match self.host.submit_new(caller, room, command).await {
             Ok(_) => Ok(true),
-            Err(rejected) if rejected.0.code == ErrorCode::IdConflict => Ok(false),
+            Err(rejected) if rejected.code == ErrorCode::IdConflict => Ok(false),
             Err(rejected) => Err(rejected.into()),
         }
     }

@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::Ephemeral;
 use store::ephemeral::{Budget, Digest};
 
-use crate::{Caller, Error, Host, RoomService};
+use crate::{Caller, Host, RoomService};
 
 /// After this long the caller counts locally, so that sign-in survives the owner's failure.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -68,7 +69,7 @@ impl RoomService for SharedAttempts {
     type Request = Request;
     type Response = Result<(), u32>;
 
-    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Result<(), u32>, Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Result<(), u32>, RequestError> {
         if caller.from_client {
             return Err(ErrorCode::Forbidden.into());
         }

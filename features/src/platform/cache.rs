@@ -10,6 +10,7 @@ use arc_swap::ArcSwap;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use schema::UserId;
+use schema::error::RequestError;
 use schema::timing::{Backoff, jitter};
 use store::memory::{self, Bounds};
 use tokio::sync::broadcast::Receiver;
@@ -19,7 +20,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::load_once::load_once;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 /// The delay after a failed reload starts at the reload period divided by this, and doubles up to the period.
 const FIRST_RETRY_DIVISOR: u64 = 6;
@@ -42,7 +43,7 @@ pub trait Source: Send + Sync + 'static {
     /// Whether an old entry is used while it is reloaded. Otherwise it counts as missing.
     const SERVES_OLD: bool = true;
 
-    fn load(&self, host: &Host, key: Uuid) -> impl Future<Output = Result<Self::Value, Error>> + Send;
+    fn load(&self, host: &Host, key: Uuid) -> impl Future<Output = Result<Self::Value, RequestError>> + Send;
 
     /// Estimates what a value owns outside its own type.
     fn heap_bytes(_value: &Self::Value) -> usize {
@@ -63,7 +64,7 @@ pub trait Source: Send + Sync + 'static {
     }
 
     /// Runs after each revalidation, to repeat what else the missed notices would have done. It is retried until it succeeds.
-    fn revalidated(_cache: Arc<Cache<Self>>, _host: Host) -> BoxFuture<'static, Result<(), Error>>
+    fn revalidated(_cache: Arc<Cache<Self>>, _host: Host) -> BoxFuture<'static, Result<(), RequestError>>
     where
         Self: Sized,
     {
@@ -146,7 +147,7 @@ impl<S: Source> Cache<S> {
         value
     }
 
-    pub async fn get(self: &Arc<Self>, key: Uuid) -> Result<Arc<S::Value>, Error> {
+    pub async fn get(self: &Arc<Self>, key: Uuid) -> Result<Arc<S::Value>, RequestError> {
         if let Some(value) = self.peek(key, now_ms()) {
             return Ok(value);
         }
@@ -157,7 +158,15 @@ impl<S: Source> Cache<S> {
             let value = ArcSwap::from_pointee(value);
             let [loaded_at, tried_at, used_at] = [started; 3].map(AtomicU64::new);
             let retry_after_ms = AtomicU64::new(S::RELOAD_AFTER_MS);
-            Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at, tried_at, retry_after_ms, attempts: AtomicU32::new(0), used_at }))
+            Ok::<_, RequestError>(Arc::new(Entry {
+                value,
+                bytes,
+                loaded_at,
+                tried_at,
+                retry_after_ms,
+                attempts: AtomicU32::new(0),
+                used_at,
+            }))
         };
         let entries = self.entries.entries();
         let erasures = self.erasures.load(Ordering::SeqCst);
@@ -167,7 +176,7 @@ impl<S: Source> Cache<S> {
     }
 
     /// Bypasses the cache.
-    pub async fn read(&self, key: Uuid) -> Result<S::Value, Error> {
+    pub async fn read(&self, key: Uuid) -> Result<S::Value, RequestError> {
         self.source.load(&self.host, key).await
     }
 
@@ -217,7 +226,7 @@ impl<S: Source> Cache<S> {
         jitter(Duration::from_millis(backoff.delay(earlier_attempts)), 0.5, rand::random()).as_millis() as u64
     }
 
-    async fn reload(&self, key: Uuid, entry: &Entry<S::Value>, now: u64) -> Result<(), Error> {
+    async fn reload(&self, key: Uuid, entry: &Entry<S::Value>, now: u64) -> Result<(), RequestError> {
         let erasures = self.erasures.load(Ordering::SeqCst);
         entry.value.store(Arc::new(self.read(key).await?));
         self.evict_if_erased_since(key, erasures);
@@ -347,7 +356,7 @@ mod tests {
         const TOPIC: &'static str = "slow";
         const RELOAD_AFTER_MS: u64 = 60_000;
 
-        async fn load(&self, _host: &Host, _key: Uuid) -> Result<(), Error> {
+        async fn load(&self, _host: &Host, _key: Uuid) -> Result<(), RequestError> {
             tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
             Ok(())
         }

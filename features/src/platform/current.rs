@@ -3,11 +3,12 @@
 use std::collections::HashMap;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::rest::CurrentMessage;
 use schema::{Event, EventBody, RoomId, UserId};
 
 use super::batches::in_batches;
-use crate::{Error, Host};
+use crate::Host;
 
 const ROOMS_AT_ONCE: usize = 16;
 
@@ -58,20 +59,25 @@ pub(crate) enum Access {
 }
 
 impl Access {
-    pub async fn allows(self, host: &Host, user: UserId, room: RoomId) -> Result<bool, Error> {
+    pub async fn allows(self, host: &Host, user: UserId, room: RoomId) -> Result<bool, RequestError> {
         Ok(host.may(user, room, Action::Read).await? || matches!(self, Self::Browse) && host.may_browse(user, room).await?)
     }
 }
 
 /// The referenced messages that exist and that the user may read, in the given order.
-pub async fn visible(host: &Host, user: UserId, references: &[(RoomId, u64)]) -> Result<Vec<CurrentMessage>, Error> {
+pub async fn visible(host: &Host, user: UserId, references: &[(RoomId, u64)]) -> Result<Vec<CurrentMessage>, RequestError> {
     Ok(with_reactions(host, user, Access::Member, references).await?.into_iter().map(|(message, _)| message).collect())
 }
 
 /// A message and the emoji of its reactions.
 type Reacted = (CurrentMessage, Vec<String>);
 
-pub(crate) async fn with_reactions(host: &Host, user: UserId, access: Access, references: &[(RoomId, u64)]) -> Result<Vec<Reacted>, Error> {
+pub(crate) async fn with_reactions(
+    host: &Host,
+    user: UserId,
+    access: Access,
+    references: &[(RoomId, u64)],
+) -> Result<Vec<Reacted>, RequestError> {
     let mut by_room: HashMap<RoomId, Vec<u64>> = HashMap::new();
     for (room, seq) in references {
         by_room.entry(*room).or_default().push(*seq);
@@ -82,7 +88,7 @@ pub(crate) async fn with_reactions(host: &Host, user: UserId, access: Access, re
     Ok(references.iter().filter_map(|reference| found.remove(reference)).collect())
 }
 
-async fn visible_in(host: &Host, user: UserId, access: Access, room: RoomId, seqs: &[u64]) -> Result<Vec<Reacted>, Error> {
+async fn visible_in(host: &Host, user: UserId, access: Access, room: RoomId, seqs: &[u64]) -> Result<Vec<Reacted>, RequestError> {
     let (events, marks) = super::host::empty_if_damaged(host.messages_at_unchecked(room, seqs).await)?;
     // After the read, so that nothing written since a removal is returned.
     if !access.allows(host, user, room).await? {

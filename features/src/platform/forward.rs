@@ -1,6 +1,7 @@
 //! The reference that makes a message a forward, and its resolution to the original.
 
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::rest::CurrentMessage;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, UserId};
@@ -8,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
 
 use super::current::{self, Access};
-use crate::{Error, Host, derive_cmid};
+use crate::{Host, derive_cmid};
 
 const CUSTOM_KEY: &str = "forward";
 /// The text of a forward without a comment.
@@ -35,7 +36,7 @@ impl Reference {
         derive_cmid(&[kind, forwarder.as_bytes(), target.as_bytes(), room.as_bytes(), &seq.to_be_bytes(), nonce.as_bytes()])
     }
 
-    pub fn message(&self, comment: Option<String>) -> Result<Message, Error> {
+    pub fn message(&self, comment: Option<String>) -> Result<Message, RequestError> {
         let custom = Custom::new(Map::from_iter([(CUSTOM_KEY.to_owned(), json!(self))])).map_err(|_| ErrorCode::Internal)?;
         let text = comment.filter(|text| !text.trim().is_empty()).unwrap_or_else(|| FALLBACK_TEXT.to_owned());
         Ok(Message { text, custom: Some(custom), ..Message::default() })
@@ -54,7 +55,7 @@ impl Reference {
 }
 
 /// The message, if the user may read it and its room is not encrypted, and its own reference if it is a forward.
-pub async fn read(host: &Host, user: UserId, room: RoomId, seq: u64) -> Result<Option<(CurrentMessage, Option<Reference>)>, Error> {
+pub async fn read(host: &Host, user: UserId, room: RoomId, seq: u64) -> Result<Option<(CurrentMessage, Option<Reference>)>, RequestError> {
     if !host.room(room).await?.is_some_and(|view| view.encrypted_since.is_none() && (1..=view.head).contains(&seq)) {
         return Ok(None);
     }
@@ -68,7 +69,7 @@ pub async fn read(host: &Host, user: UserId, room: RoomId, seq: u64) -> Result<O
 }
 
 /// The original, while the forwarder may read it. A forward without a comment stands for its own original.
-pub async fn resolve(host: &Host, mut forwarder: UserId, mut reference: Reference) -> Result<Option<CurrentMessage>, Error> {
+pub async fn resolve(host: &Host, mut forwarder: UserId, mut reference: Reference) -> Result<Option<CurrentMessage>, RequestError> {
     for _ in 0..HOPS_MAX {
         match read(host, forwarder, reference.room, reference.seq).await? {
             Some((message, Some(next))) if reference.original || message.text == FALLBACK_TEXT => {
@@ -81,13 +82,13 @@ pub async fn resolve(host: &Host, mut forwarder: UserId, mut reference: Referenc
 }
 
 /// Like [`resolve`], for a new forward. Errors: `NotFound`.
-pub async fn require(host: &Host, forwarder: UserId, reference: Reference) -> Result<CurrentMessage, Error> {
-    let missing = || Error::new(ErrorCode::NotFound, "the message to forward does not exist, or is in an encrypted room");
+pub async fn require(host: &Host, forwarder: UserId, reference: Reference) -> Result<CurrentMessage, RequestError> {
+    let missing = || RequestError::new(ErrorCode::NotFound, "the message to forward does not exist, or is in an encrypted room");
     resolve(host, forwarder, reference).await?.ok_or_else(missing)
 }
 
 /// The forwarder and the original, if the message is a forward. It does not check who may read the forward.
-pub async fn original_of(host: &Host, room: RoomId, seq: u64) -> Result<Option<(UserId, CurrentMessage)>, Error> {
+pub async fn original_of(host: &Host, room: RoomId, seq: u64) -> Result<Option<(UserId, CurrentMessage)>, RequestError> {
     let (events, _) = host.messages_at_unchecked(room, &[seq]).await?;
     let Some((forwarder, reference)) = events.first().and_then(|event| Some((event.user, Reference::of(event)?))) else { return Ok(None) };
     Ok(resolve(host, forwarder, reference).await?.map(|original| (forwarder, original)))

@@ -6,7 +6,6 @@ pub(crate) mod cache;
 pub(crate) mod cmid;
 pub mod credentials;
 pub(crate) mod current;
-pub(crate) mod error;
 pub mod fault;
 pub mod feed;
 pub(crate) mod forward;

@@ -1,11 +1,12 @@
 //! Limits how many items of one kind a user can have. Files have their own quota in bytes.
 
+use schema::error::RequestError;
 use schema::record::{QuotaUsage, Record};
 use schema::{ErrorCode, UserId};
 use uuid::Uuid;
 
 use super::rows;
-use crate::{Error, Host};
+use crate::Host;
 
 pub struct Quota {
     /// Part of the stored key.
@@ -17,11 +18,11 @@ pub struct Quota {
 
 impl Quota {
     /// Counts the item once, however often it is claimed. Errors: `QuotaExceeded`.
-    pub async fn claim(&self, host: &Host, user: UserId, item: Uuid) -> Result<(), Error> {
+    pub async fn claim(&self, host: &Host, user: UserId, item: Uuid) -> Result<(), RequestError> {
         let claim = |usage: &mut QuotaUsage| {
             if !usage.items.contains(&item) {
                 if usage.items.len() >= self.max {
-                    return Err(Error::new(ErrorCode::QuotaExceeded, format!("you already have {} {}", self.max, self.refusal)));
+                    return Err(RequestError::new(ErrorCode::QuotaExceeded, format!("you already have {} {}", self.max, self.refusal)));
                 }
                 usage.items.push(item);
             }

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{Key, Record};
 use store::records::decode;
 use store::{Expect, Put, Range, Records, RecordsExt, Write};
 
-use crate::{Error, Host};
+use crate::Host;
 
 /// Above every limit on the rows of a listed partition.
 const LIST_MAX: usize = 10_000;
@@ -19,7 +20,7 @@ const PAGE: usize = 200;
 pub const CONFLICT_RETRIES: u64 = 40;
 const UNKNOWN_RETRIES: usize = 4;
 
-pub async fn get<R: Record>(host: &Host, key: Key) -> Result<Option<R>, Error> {
+pub async fn get<R: Record>(host: &Host, key: Key) -> Result<Option<R>, RequestError> {
     Ok(host.records().fetch::<R>(key).await?.map(|(record, _)| record))
 }
 
@@ -37,7 +38,7 @@ pub async fn load<R: Record>(host: &Host, empty: R) -> Result<R, store::Error> {
     Ok(host.records().fetch::<R>(empty.key()).await?.map_or(empty, |(row, _)| row))
 }
 
-pub async fn list<R: Record>(host: &Host, partition: Key) -> Result<Vec<R>, Error> {
+pub async fn list<R: Record>(host: &Host, partition: Key) -> Result<Vec<R>, RequestError> {
     Ok(host.records().list::<R>(Range::all(partition, LIST_MAX)).await?.into_iter().map(|(record, _)| record).collect())
 }
 
@@ -55,7 +56,7 @@ pub(crate) async fn list_all<R: Record>(host: &Host, mut range: Range) -> Result
 }
 
 /// Errors: `NotFound`.
-pub async fn delete(host: &Host, key: Key) -> Result<(), Error> {
+pub async fn delete(host: &Host, key: Key) -> Result<(), RequestError> {
     host.records().get(key.clone()).await?.ok_or(ErrorCode::NotFound)?;
     Ok(host.records().delete(key).await?)
 }
@@ -111,7 +112,11 @@ where
 }
 
 /// [`transact`] for a change that produces the whole row. Returns the stored row.
-pub async fn update<R: Record + Clone>(host: &Host, key: Key, change: impl Fn(Option<R>) -> Result<R, Error>) -> Result<R, Error> {
+pub async fn update<R: Record + Clone>(
+    host: &Host,
+    key: Key,
+    change: impl Fn(Option<R>) -> Result<R, RequestError>,
+) -> Result<R, RequestError> {
     transact(host.records(), key, move |row| ready(change(row).map(|row| (Some(row.clone()), row)))).await
 }
 

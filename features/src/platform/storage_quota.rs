@@ -3,12 +3,13 @@
 //! A shard's row lists documents and the first few files. Further files go to pages, of which the shard holds only the totals, so
 //! reading the usage does not read them. An interrupted change of a page is repeated by the file's expiry or removal.
 
+use schema::error::RequestError;
 use schema::record::{OwnedFiles, OwnedPage, OwnedShard, Record};
 use schema::{FileId, UserId};
 use store::Range;
 
 use super::rows;
-use crate::{Error, Host};
+use crate::Host;
 
 /// Keeps each shard well below the row size limit.
 pub const ITEMS_MAX: usize = 250_000;
@@ -26,13 +27,13 @@ pub struct Total {
     pub bytes: u64,
 }
 
-pub async fn items(host: &Host, user: UserId) -> Result<Vec<Item>, Error> {
+pub async fn items(host: &Host, user: UserId) -> Result<Vec<Item>, RequestError> {
     let shards = shards(host, user).await?;
     let pages: Vec<OwnedPage> = rows::list_all(host, Range::all(OwnedPage::partition(user), READ_ROWS)).await?;
     Ok(shards.into_iter().flat_map(|shard| shard.files).chain(pages.into_iter().flat_map(|page| page.files)).collect())
 }
 
-pub async fn total(host: &Host, user: UserId) -> Result<Total, Error> {
+pub async fn total(host: &Host, user: UserId) -> Result<Total, RequestError> {
     let mut total = Total::default();
     for shard in shards(host, user).await? {
         total.items += shard.files.len();

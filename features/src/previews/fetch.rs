@@ -11,13 +11,13 @@ use media::html::{self, Referrals, Summary};
 use media::picture::{self, Fit};
 use reqwest::{Response, header};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::rest::LinkPreview;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use url::Url;
 
-use crate::Error;
 use crate::outbound::{Outbound, read_limited};
 
 /// For the page, and again for its image.
@@ -32,7 +32,7 @@ const THUMBNAIL_PIXELS: u32 = 160;
 static DECODER: Semaphore = Semaphore::const_new(1);
 
 /// Also returns whether the preview is final: its image has not failed for a temporary reason.
-pub async fn preview(outbound: &Outbound, url: &str) -> Result<(LinkPreview, bool), Error> {
+pub async fn preview(outbound: &Outbound, url: &str) -> Result<(LinkPreview, bool), RequestError> {
     let mut preview = timeout(TIMEOUT, page(outbound, url)).await.map_err(|_| no_preview("the site did not answer within 5 s"))??;
     let mut is_final = true;
     if let Some(image_url) = preview.image.take() {
@@ -49,7 +49,7 @@ pub async fn preview(outbound: &Outbound, url: &str) -> Result<(LinkPreview, boo
 }
 
 /// In the result, `image` is still the remote URL.
-async fn page(outbound: &Outbound, url: &str) -> Result<LinkPreview, Error> {
+async fn page(outbound: &Outbound, url: &str) -> Result<LinkPreview, RequestError> {
     if let Some(endpoint) = known_oembed_endpoint(&outbound.parse(url)?)
         && let Some(preview) = oembed(outbound, &endpoint).await
     {
@@ -69,7 +69,7 @@ async fn page(outbound: &Outbound, url: &str) -> Result<LinkPreview, Error> {
     Ok(resolved(summary, &base))
 }
 
-async fn load(outbound: &Outbound, url: &str) -> Result<(Url, Summary, Referrals), Error> {
+async fn load(outbound: &Outbound, url: &str) -> Result<(Url, Summary, Referrals), RequestError> {
     let (url, response) = outbound.follow(url, PAGE_TYPES, TIMEOUT).await?;
     if !response.status().is_success() {
         return Err(no_preview(format!("the site answered {}", response.status())));
@@ -128,7 +128,7 @@ async fn parse_start<T: Send + 'static>(mut response: Response, parse: impl FnOn
     spawn_blocking(parse).await.map_err(|_| ErrorCode::Internal)
 }
 
-async fn thumbnail(outbound: &Outbound, url: &str) -> Result<Option<String>, Error> {
+async fn thumbnail(outbound: &Outbound, url: &str) -> Result<Option<String>, RequestError> {
     let response = outbound.get_following(url).await?;
     match response.status().as_u16() {
         200..=299 => Ok(encode_thumbnail(read_limited(response, IMAGE_BYTES_MAX).await?).await),
@@ -147,8 +147,8 @@ async fn encode_thumbnail(bytes: Bytes) -> Option<String> {
     Some(format!("data:{};base64,{}", thumbnail.content_type, STANDARD.encode(thumbnail.bytes)))
 }
 
-fn no_preview(reason: impl Into<String>) -> Error {
-    Error::new(ErrorCode::NotFound, reason)
+fn no_preview(reason: impl Into<String>) -> RequestError {
+    RequestError::new(ErrorCode::NotFound, reason)
 }
 
 #[cfg(test)]

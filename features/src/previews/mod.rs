@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quick_cache::sync::Cache;
+use schema::error::RequestError;
 use schema::rest::{LinkPreview, LinkPreviewResult};
 use schema::{ErrorCode, UserId};
 use sha2::{Digest, Sha256};
 use store::Ephemeral;
 use store::ephemeral::Budget;
 
-use crate::Error;
 use crate::outbound::Outbound;
 use crate::platform::host::now_ms;
 use crate::platform::shares::{FairSemaphore, Tenant};
@@ -39,7 +39,7 @@ struct Inner {
 
 struct Cached {
     expires_at: u64,
-    outcome: Result<LinkPreview, Error>,
+    outcome: Result<LinkPreview, RequestError>,
 }
 
 impl Previews {
@@ -53,16 +53,16 @@ impl Previews {
     }
 
     /// Concurrent requests for one URL share a fetch. Errors: `RateLimited`, `Busy`.
-    pub async fn get(&self, user: UserId, url: &str) -> Result<LinkPreviewResult, Error> {
+    pub async fn get(&self, user: UserId, url: &str) -> Result<LinkPreviewResult, RequestError> {
         self.get_for_tenant(None, user, url).await
     }
 
     /// Like `get`. A fetch waits for its tenant's turn.
-    pub async fn get_for_tenant(&self, tenant: Tenant, user: UserId, url: &str) -> Result<LinkPreviewResult, Error> {
+    pub async fn get_for_tenant(&self, tenant: Tenant, user: UserId, url: &str) -> Result<LinkPreviewResult, RequestError> {
         let none = |reason: &str| LinkPreviewResult { preview: None, reason: Some(reason.to_owned()) };
         let Some(outbound) = &self.0.outbound else { return Ok(none("link previews are turned off")) };
         if let Err(refused) = outbound.parse(url) {
-            return Ok(none(&refused.detail));
+            return Ok(none(&refused.message));
         }
         let key: [u8; 32] = Sha256::digest(url).into();
         if self.0.cache.peek(&key).is_some_and(|cached| cached.expires_at < now_ms()) {
@@ -70,11 +70,11 @@ impl Previews {
         }
         Ok(match &self.0.cache.get_or_insert_async(&key, self.load(outbound, tenant, user, url)).await?.outcome {
             Ok(preview) => LinkPreviewResult { preview: Some(preview.clone()), reason: None },
-            Err(error) => none(&error.detail),
+            Err(error) => none(&error.message),
         })
     }
 
-    async fn load(&self, outbound: &Outbound, tenant: Tenant, user: UserId, url: &str) -> Result<Arc<Cached>, Error> {
+    async fn load(&self, outbound: &Outbound, tenant: Tenant, user: UserId, url: &str) -> Result<Arc<Cached>, RequestError> {
         self.0.ephemeral.count(BUDGET, Sha256::digest(user).into()).await?.map_err(|_| ErrorCode::RateLimited)?;
         let _permit = tokio::time::timeout(QUEUE_TIMEOUT, self.0.fetches.acquire(tenant)).await.map_err(|_| ErrorCode::Busy)?;
         let outcome = fetch::preview(outbound, url).await;

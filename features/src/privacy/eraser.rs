@@ -162,7 +162,7 @@ impl Eraser {
                 let body = EventBody::React { target, emoji: emoji.to_owned(), on: false };
                 Ok(Some(Arc::new(Event { room, seq, ordinal, at, user, cmid, body })))
             }
-            Err(rejected) if rejected.0.code.is_temporary() => Err(rejected.into()),
+            Err(rejected) if rejected.code.is_temporary() => Err(rejected.into()),
             Err(_) => Ok(None),
         }
     }

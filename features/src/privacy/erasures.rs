@@ -1,5 +1,6 @@
 //! Erasure requests and their receipts. The `Eraser` does the work.
 
+use schema::error::RequestError;
 use schema::record::{ErasureRow, Installation, Restored};
 use schema::rest::{ErasureReceipt, ErasureRequester, ErasureStage};
 use schema::wire::to_msgpack;
@@ -10,7 +11,7 @@ use uuid::Uuid;
 
 use crate::jobs::Queue;
 use crate::platform::rows;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 const PAGE: usize = 500;
 
@@ -41,7 +42,7 @@ impl Erasures {
     }
 
     /// Starts the erasure, or returns the existing one. The caller must have authorised it and checked that the user exists.
-    pub async fn request(&self, user: UserId, requested_by: ErasureRequester) -> Result<ErasureReceipt, Error> {
+    pub async fn request(&self, user: UserId, requested_by: ErasureRequester) -> Result<ErasureReceipt, RequestError> {
         if self.load(user).await?.is_none() {
             let row = ErasureRow {
                 user,
@@ -62,14 +63,14 @@ impl Erasures {
         Ok(receipt_of(self.load(user).await?.ok_or(ErrorCode::Unavailable)?.0))
     }
 
-    pub async fn receipt(&self, code: &str) -> Result<ErasureReceipt, Error> {
+    pub async fn receipt(&self, code: &str) -> Result<ErasureReceipt, RequestError> {
         let parsed = code.trim().split_once('_').and_then(|(user, id)| user.parse::<UserId>().ok().zip(id.parse::<JobId>().ok()));
         let (user, id) = parsed.ok_or(ErrorCode::NotFound)?;
         Ok(receipt_of(self.load(user).await?.filter(|(row, _)| row.id == id).ok_or(ErrorCode::NotFound)?.0))
     }
 
     /// Every erasure, newest first.
-    pub async fn all(&self) -> Result<Vec<ErasureReceipt>, Error> {
+    pub async fn all(&self) -> Result<Vec<ErasureReceipt>, RequestError> {
         let mut receipts = Vec::new();
         for shard in 0..ErasureRow::SHARDS {
             let stored = rows::list_all::<ErasureRow>(&self.host, Range::all(ErasureRow::partition(shard), PAGE)).await?;

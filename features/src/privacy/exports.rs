@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::join;
+use schema::error::RequestError;
 use schema::record::ExportRow;
 use schema::rest::{DataExport, ExportState};
 use schema::wire::{from_msgpack, to_msgpack};
@@ -22,7 +23,7 @@ use crate::jobs::{self, Handler, Job, Queue};
 use crate::personal::PersonalData;
 use crate::platform::rows;
 use crate::platform::zip::ZipStream;
-use crate::{Error, Host, now_ms};
+use crate::{Host, now_ms};
 
 const KEEP_MS: u64 = 7 * 86_400_000;
 const ATTEMPTS: u32 = 5;
@@ -57,7 +58,7 @@ impl Exports {
     }
 
     /// Starts an export unless one is running.
-    pub async fn start(&self, user: UserId) -> Result<DataExport, Error> {
+    pub async fn start(&self, user: UserId) -> Result<DataExport, RequestError> {
         if is_erased(&self.host, user).await? {
             return Err(ErrorCode::NotFound.into());
         }
@@ -71,7 +72,7 @@ impl Exports {
         self.status(user).await
     }
 
-    pub async fn status(&self, user: UserId) -> Result<DataExport, Error> {
+    pub async fn status(&self, user: UserId) -> Result<DataExport, RequestError> {
         let ExportRow { state, percent, file, size, expires_at, .. } = self.load(user).await?;
         let status = DataExport { state, percent, size: None, expires_at: None, url: None };
         let Some(file) = file.filter(|_| state == ExportState::Ready) else { return Ok(status) };

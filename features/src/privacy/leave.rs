@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::ErasureRow;
 use schema::rest::ErasureStage;
 use schema::{EventBody, Role, RoomId, RoomKind, UserId};
 
-use crate::{Error, Host};
+use crate::Host;
 
 const PAGE: usize = 1_000;
 
@@ -51,7 +52,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
 }
 
 /// Makes the senior member an owner, unless an enabled person owns the room already. Returns whether it did.
-pub(crate) async fn hand_over(host: &Host, room: RoomId) -> Result<bool, Error> {
+pub(crate) async fn hand_over(host: &Host, room: RoomId) -> Result<bool, RequestError> {
     let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await? else { return Ok(false) };
     host.submit_new(UserId::SYSTEM, room, RoomCommand::Role { user: successor, role: Role::Owner }).await?;
     Ok(true)

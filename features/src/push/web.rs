@@ -49,8 +49,9 @@ impl WebPush {
         // A newer push replaces an undelivered one of the same room. The secret keeps the service from linking a room's members.
         let topic = Sha256::new_with_prefix(&device.auth).chain_update(payload.room).chain_update(payload.topic()).finalize();
         let request = self.outbound.prepare(Method::POST, &device.address).await;
-        let request = request
-            .map_err(|error| if error.code.is_temporary() { Failure::temporary(error.detail) } else { Failure::Rejected(error.detail) })?;
+        let request = request.map_err(|error| {
+            if error.code.is_temporary() { Failure::temporary(error.message) } else { Failure::Rejected(error.message) }
+        })?;
         let authorization = self.authorization(origin(&device.address))?;
         let request = request
             .header("authorization", &authorization)

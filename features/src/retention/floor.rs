@@ -112,7 +112,7 @@ impl Retention {
         match self.host.submit_repeatable(room, RoomCommand::DropHistory { through, ordinal }).await? {
             Ok(_) if through == floor.through + STEP_EVENTS_MAX => Ok(Raise::Unfinished),
             Ok(_) => Ok(Raise::Finished),
-            Err(rejected) if rejected.0.code == ErrorCode::OutOfOrder => Ok(Raise::Unfinished),
+            Err(rejected) if rejected.code == ErrorCode::OutOfOrder => Ok(Raise::Unfinished),
             Err(rejected) => Err(rejected.into()),
         }
     }

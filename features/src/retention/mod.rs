@@ -15,6 +15,7 @@ mod wake;
 
 pub use purge::Purger;
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::record::{RetentionRow, TenantState};
 use schema::rest::{RetentionPolicy, UpdateRetention};
 use schema::wire::to_msgpack;
@@ -23,11 +24,11 @@ use serde::{Deserialize, Serialize};
 use store::{Expect, RecordsExt};
 pub(crate) use wake::Waker;
 
+use crate::Host;
 use crate::jobs::{self, Queue};
 use crate::platform::host::View;
 use crate::platform::rows;
 use crate::tenants::{self, Tenants};
-use crate::{Error, Host};
 
 /// The number of events that a sweep reads at once.
 const PAGE_EVENTS: u64 = 256;
@@ -68,12 +69,12 @@ impl Retention {
         tokio::join!(jobs::run(self.queue.clone(), self.clone()), self.run_floor_jobs(), self.backfill());
     }
 
-    pub async fn policy(&self, user: UserId, room: RoomId) -> Result<RetentionPolicy, Error> {
+    pub async fn policy(&self, user: UserId, room: RoomId) -> Result<RetentionPolicy, RequestError> {
         let view = self.host.room_for(user, room).await?.view().await?;
         self.describe(&self.load(room).await?.0, &view).await
     }
 
-    pub async fn update(&self, user: UserId, room: RoomId, update: UpdateRetention) -> Result<RetentionPolicy, Error> {
+    pub async fn update(&self, user: UserId, room: RoomId, update: UpdateRetention) -> Result<RetentionPolicy, RequestError> {
         self.host.read_barrier(room).await?;
         let UpdateRetention { max_age_s, disappear_after_s } = update;
         if max_age_s.is_none() && disappear_after_s.is_none() {
@@ -85,7 +86,10 @@ impl Retention {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         let task = match view.kind {
             RoomKind::Workspace if disappear_after_s > Some(0) => {
-                return Err(Error::new(ErrorCode::BadRequest, "field `disappear_after_s`: not allowed for workspaces; use `max_age_s`"));
+                return Err(RequestError::new(
+                    ErrorCode::BadRequest,
+                    "field `disappear_after_s`: not allowed for workspaces; use `max_age_s`",
+                ));
             }
             RoomKind::Workspace => Task::WakeChannels { workspace: room, after: RoomId::default() },
             _ => Task::Wake(room),
@@ -94,7 +98,7 @@ impl Retention {
         let change = |row: &mut RetentionRow| {
             row.max_age_s = max_age_s.or(row.max_age_s).filter(|seconds| *seconds > 0);
             if disappear_after_s.is_some_and(|seconds| !plan::set_timer(row, seconds, view.head, view.ordinal)) {
-                return Err(Error::new(
+                return Err(RequestError::new(
                     ErrorCode::Forbidden,
                     "too many earlier timers are still running; wait until their messages expire",
                 ));
@@ -135,7 +139,7 @@ impl Retention {
         purge::schedule(&self.host, room, 1).await
     }
 
-    async fn describe(&self, row: &RetentionRow, view: &View) -> Result<RetentionPolicy, Error> {
+    async fn describe(&self, row: &RetentionRow, view: &View) -> Result<RetentionPolicy, RequestError> {
         Ok(RetentionPolicy {
             max_age_s: row.max_age_s.unwrap_or(0),
             workspace_max_age_s: self.workspace_max_age(row.room, view.kind, &view.settings).await?.unwrap_or(0),

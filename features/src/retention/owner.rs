@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::Retention;
-use crate::Error;
 use crate::platform::host::{Caller, RoomService};
 
 #[derive(Serialize, Deserialize)]
@@ -25,7 +25,7 @@ impl RoomService for Owner {
     type Request = Changed;
     type Response = ();
 
-    async fn handle(self: Arc<Self>, caller: Caller, changed: Changed) -> Result<(), Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, changed: Changed) -> Result<(), RequestError> {
         if caller.from_client {
             return Err(ErrorCode::Forbidden.into());
         }

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
+use schema::error::RequestError;
 use schema::rest::{CurrentMessage, SearchBackend, SearchHit, SnippetPart};
 use schema::server::RoomState;
 use schema::{RoomId, UserId};
@@ -12,7 +13,6 @@ use search::{Condition, Expression, Lookup, Position, Query};
 
 use super::document::{document_of, position_of, text_of};
 use super::{Search, marked, scan};
-use crate::Error;
 use crate::platform::current::{self, Access};
 
 /// After verifying this many candidates, a request returns a short page with a cursor.
@@ -49,13 +49,13 @@ pub struct Found<Cursor = Position> {
 
 impl Search {
     /// Newest first.
-    pub async fn find(&self, request: Request) -> Result<Found, Error> {
+    pub async fn find(&self, request: Request) -> Result<Found, RequestError> {
         let Request { user, query, authors, rooms, cursor, limit } = request;
         self.find_newest(Request { user, query: Expression::from(query), authors, rooms, cursor, limit }, Vec::new()).await
     }
 
     /// Also searches those of the `unjoined` channels that the user may browse.
-    pub async fn find_newest(&self, request: Request<Expression>, unjoined: Vec<RoomId>) -> Result<Found, Error> {
+    pub async fn find_newest(&self, request: Request<Expression>, unjoined: Vec<RoomId>) -> Result<Found, RequestError> {
         let Request { user, query, authors, rooms, cursor, limit } = request;
         self.find_newest_of(user, vec![Selection { query, authors, rooms, unjoined }], cursor, limit).await
     }
@@ -67,7 +67,7 @@ impl Search {
         selections: Vec<Selection>,
         before: Option<Position>,
         page_size: usize,
-    ) -> Result<Found, Error> {
+    ) -> Result<Found, RequestError> {
         let _permit = self.0.permits.acquire(crate::tenants::share_of(&self.0.host, user).await).await;
         let mut messages = Vec::new();
         let mut cursor = None;
@@ -103,7 +103,7 @@ pub(super) struct Finder<'a> {
 }
 
 impl<'a> Finder<'a> {
-    pub async fn new(search: &'a Search, user: UserId, selections: Vec<Selection>, before: Option<Position>) -> Result<Self, Error> {
+    pub async fn new(search: &'a Search, user: UserId, selections: Vec<Selection>, before: Option<Position>) -> Result<Self, RequestError> {
         search.index_recent().await;
         let mut finder = Self { search, user, lookups: Vec::new(), unchecked: BTreeSet::new(), backend: search.0.backend };
         for mut selection in selections {
@@ -126,7 +126,7 @@ impl<'a> Finder<'a> {
     }
 
     /// The newest candidates that also satisfy `extra`. None is from a forbidden channel, because a cursor would reveal its match.
-    pub async fn candidates(&mut self, extra: &Condition, before: Option<Position>, limit: usize) -> Result<Vec<Position>, Error> {
+    pub async fn candidates(&mut self, extra: &Condition, before: Option<Position>, limit: usize) -> Result<Vec<Position>, RequestError> {
         loop {
             let mut found = Vec::new();
             for (selection, lookup) in &self.lookups {
@@ -152,7 +152,7 @@ impl<'a> Finder<'a> {
     }
 
     /// The candidates that match now and that the user may see, with their scores.
-    pub async fn verify(&self, extra: &Condition, candidates: &[Position]) -> Result<Vec<(CurrentMessage, f32)>, Error> {
+    pub async fn verify(&self, extra: &Condition, candidates: &[Position]) -> Result<Vec<(CurrentMessage, f32)>, RequestError> {
         let references: Vec<(RoomId, u64)> = candidates.iter().map(|position| (RoomId(position.room), position.seq)).collect();
         let messages = current::with_reactions(&self.search.0.host, self.user, Access::Browse, &references).await?;
         let mut scored = Vec::new();
@@ -201,7 +201,7 @@ async fn look_up(
     joined: &[RoomState],
     lookup: &Lookup,
     condition: &Condition,
-) -> Result<Vec<Position>, Error> {
+) -> Result<Vec<Position>, RequestError> {
     if let Some(index) = &search.0.index
         && *backend != SearchBackend::Scan
         && !search.is_index_stale()

@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::rest::{SearchBackend, SearchStatus};
 use schema::{ErrorCode, RoomId, UserId};
 use search::{Backend, Embedded, Index, OpenSearch};
@@ -28,10 +29,10 @@ pub use self::find::Selection;
 pub use self::find::{Found, Request};
 use self::progress::Progress;
 pub use self::relevance::Rank;
+use crate::Host;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::fault::Fault;
 use crate::platform::shares::FairSemaphore;
-use crate::{Error, Host};
 
 /// Further searches wait, so that they cannot take all CPU time or store calls from chat.
 const SEARCHES_AT_ONCE: usize = 8;
@@ -157,9 +158,9 @@ impl Search {
     }
 
     /// Deletes the index. Every node then indexes its rooms again.
-    pub async fn rebuild(&self) -> Result<(), Error> {
-        let index = self.0.index.as_ref().ok_or_else(|| Error::new(ErrorCode::BadRequest, "this server has no search index"))?;
-        index.clear().await.map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
+    pub async fn rebuild(&self) -> Result<(), RequestError> {
+        let index = self.0.index.as_ref().ok_or_else(|| RequestError::new(ErrorCode::BadRequest, "this server has no search index"))?;
+        index.clear().await.map_err(|error| RequestError::new(ErrorCode::Unavailable, error.to_string()))?;
         self.0.progress.restart();
         self.0.check_generation.notify_one();
         Ok(())

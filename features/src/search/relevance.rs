@@ -2,12 +2,12 @@
 //!
 //! The engines' own scores differ from each other, cost a pass over all matches, and depend on messages that the user may not read.
 
+use schema::error::RequestError;
 use schema::{RoomId, UserId};
 use search::{Expression, Position};
 
 use super::Search;
 use super::find::{CANDIDATES_MAX, Finder, Found, Request, Selection};
-use crate::Error;
 
 const WINDOW: usize = 100;
 
@@ -37,7 +37,12 @@ impl Rank {
 
 impl Search {
     /// Like [`Self::find_newest`], with the best matches first.
-    pub async fn find_relevant(&self, request: Request<Expression>, unjoined: Vec<RoomId>, rank: Rank) -> Result<Found<Rank>, Error> {
+    pub async fn find_relevant(
+        &self,
+        request: Request<Expression>,
+        unjoined: Vec<RoomId>,
+        rank: Rank,
+    ) -> Result<Found<Rank>, RequestError> {
         let Request { user, query, authors, rooms, cursor, limit } = request;
         self.find_relevant_of(user, vec![Selection { query, authors, rooms, unjoined }], cursor, limit, rank).await
     }
@@ -50,7 +55,7 @@ impl Search {
         before: Option<Position>,
         limit: usize,
         mut rank: Rank,
-    ) -> Result<Found<Rank>, Error> {
+    ) -> Result<Found<Rank>, RequestError> {
         let _permit = self.0.permits.acquire(crate::tenants::share_of(&self.0.host, user).await).await;
         let tiers = selections.last().map(|selection| selection.query.tiers()).unwrap_or_default();
         let mut messages = Vec::new();

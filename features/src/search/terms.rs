@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
+use schema::error::RequestError;
 use schema::{EventBody, RoomId};
 use search::{Lookup, Position, Query, normalize};
 
 use super::Search;
 use super::scan::{EVENTS_MAX, EVENTS_PER_READ};
-use crate::Error;
 
 const MATCHES_MAX: usize = 200;
 
 impl Search {
     /// For each normalized prefix, the newest seqs below `before` that match. The caller must check permissions and current text.
-    pub(crate) async fn matches_per_term(&self, room: RoomId, terms: &[String], before: u64) -> Result<Vec<Vec<u64>>, Error> {
+    pub(crate) async fn matches_per_term(&self, room: RoomId, terms: &[String], before: u64) -> Result<Vec<Vec<u64>>, RequestError> {
         if terms.is_empty() {
             return Ok(Vec::new());
         }
@@ -32,7 +32,7 @@ impl Search {
         self.scan_terms(room, terms, before).await
     }
 
-    async fn scan_terms(&self, room: RoomId, terms: &[String], before: u64) -> Result<Vec<Vec<u64>>, Error> {
+    async fn scan_terms(&self, room: RoomId, terms: &[String], before: u64) -> Result<Vec<Vec<u64>>, RequestError> {
         let mut matches: Vec<BTreeSet<u64>> = vec![BTreeSet::new(); terms.len()];
         let first = before.saturating_sub(EVENTS_MAX).max(1);
         let mut end = before;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::record::{RoomAppData, RoomExtra, StoredRoomData, UserAppData, ViewerSettingsRow};
 use schema::{RoomId, UserId};
 use serde_json::Value;
@@ -10,9 +11,9 @@ use store::memory::{Bounds, Cache};
 use uuid::Version;
 
 use super::labels::normalize_labels;
+use crate::Host;
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
-use crate::{Error, Host};
 
 /// Tells a room's members that its custom data or labels have changed.
 const SIGNAL: &str = "room_data";
@@ -30,33 +31,33 @@ impl AppData {
         Self { host, external_ids: Arc::new(Cache::new(Bounds::SMALL, |_, id: &String| id.len())) }
     }
 
-    pub async fn user(&self, user: UserId) -> Result<Custom, Error> {
+    pub async fn user(&self, user: UserId) -> Result<Custom, RequestError> {
         Ok(rows::get::<UserAppData>(&self.host, UserAppData::key_of(user)).await?.map(|data| data.custom).unwrap_or_default())
     }
 
-    pub async fn set_user(&self, user: UserId, custom: Custom) -> Result<(), Error> {
+    pub async fn set_user(&self, user: UserId, custom: Custom) -> Result<(), RequestError> {
         rows::update(&self.host, UserAppData::key_of(user), |_| Ok(UserAppData { user, custom: custom.clone() })).await.map(drop)
     }
 
-    pub async fn room(&self, room: RoomId) -> Result<RoomAppData, Error> {
+    pub async fn room(&self, room: RoomId) -> Result<RoomAppData, RequestError> {
         Ok(self.stored(room).await?.record)
     }
 
-    pub(super) async fn stored(&self, room: RoomId) -> Result<StoredRoomData, Error> {
+    pub(super) async fn stored(&self, room: RoomId) -> Result<StoredRoomData, RequestError> {
         Ok(rows::load(&self.host, RoomExtra::empty_row(room)).await?)
     }
 
-    pub async fn set_room(&self, room: RoomId, custom: Custom) -> Result<(), Error> {
+    pub async fn set_room(&self, room: RoomId, custom: Custom) -> Result<(), RequestError> {
         self.update_room(room, |data| data.record.custom = Some(custom.clone())).await
     }
 
     /// Errors: `bad_request` for invalid labels.
-    pub async fn set_labels(&self, room: RoomId, labels: Vec<String>) -> Result<(), Error> {
+    pub async fn set_labels(&self, room: RoomId, labels: Vec<String>) -> Result<(), RequestError> {
         let labels = normalize_labels(labels)?;
         self.update_room(room, |data| data.extra.labels.clone_from(&labels)).await
     }
 
-    async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {
+    async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), RequestError> {
         let updated = rows::edit(&self.host, RoomExtra::empty_row(room), change).await;
         // Before the signal, so that a client that reloads does not get the cached row.
         self.host.labels_changed(room.0);
@@ -73,7 +74,7 @@ impl AppData {
         room: RoomId,
         external_id: Option<&str>,
         first: impl Fn(&mut StoredRoomData),
-    ) -> Result<(), Error> {
+    ) -> Result<(), RequestError> {
         let change = |data: &mut StoredRoomData| {
             data.record.external_id = external_id.map(str::to_owned);
             if data.record.custom.is_none() {
@@ -83,7 +84,7 @@ impl AppData {
         self.update_room(room, change).await
     }
 
-    pub async fn external_id(&self, room: RoomId) -> Result<Option<String>, Error> {
+    pub async fn external_id(&self, room: RoomId) -> Result<Option<String>, RequestError> {
         if room.0.get_version() != Some(EXTERNAL_VERSION) {
             return Ok(None);
         }

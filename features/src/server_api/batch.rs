@@ -9,14 +9,14 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use schema::client::{RequestHeader, RoomCommand};
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::rest::{BatchError, BatchResult, BatchResults};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use crate::Host;
 use crate::integrations::validate;
-use crate::{Error, Host};
 
 const ITEMS_MAX: usize = 1_000;
 /// Commands in flight per room. It leaves most of the room's queue to its users.
@@ -34,7 +34,7 @@ pub enum Item {
         command: RoomCommand,
     },
     Unchanged,
-    Invalid(Error),
+    Invalid(RequestError),
 }
 
 struct Pending {
@@ -58,7 +58,7 @@ impl Pending {
     }
 }
 
-pub fn check_size(items: usize) -> Result<(), Error> {
+pub fn check_size(items: usize) -> Result<(), RequestError> {
     validate::require(items <= ITEMS_MAX, format!("a batch must have at most {ITEMS_MAX} items"))
 }
 
@@ -111,13 +111,13 @@ pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: I
 }
 
 /// An error applies to every command that is left without an outcome.
-async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], ordered: bool, deadline: Instant) -> Result<(), Error> {
+async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], ordered: bool, deadline: Instant) -> Result<(), RequestError> {
     let mut head = host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
     let mut next = 0;
     let mut window = WINDOW_MAX;
     while next < queue.len() {
         if Instant::now() >= deadline {
-            return Err(Error::new(ErrorCode::Busy, "not attempted within the batch's time limit; send it again"));
+            return Err(RequestError::new(ErrorCode::Busy, "not attempted within the batch's time limit; send it again"));
         }
         let end = queue.len().min(next + window);
         // The room may already have a key. It would then admit the command that names it in `prev`, even after a refusal.
@@ -165,7 +165,7 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
     head
 }
 
-pub fn result_of(outcome: Result<u64, Error>) -> BatchResult {
+pub fn result_of(outcome: Result<u64, RequestError>) -> BatchResult {
     match outcome {
         Ok(seq) => BatchResult { seq: Some(seq), error: None },
         Err(error) => BatchResult { seq: None, error: Some(describe(error.into())) },

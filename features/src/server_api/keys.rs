@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use schema::error::RequestError;
 use schema::record::{ApiKeyRecord, Record, TenancyKind};
 use schema::rest::{ApiKey, ApiScope, CreateApiKey, CreatedApiKey};
 use schema::{ErrorCode, IntegrationId, RoomId};
 use store::{Expect, RecordsExt};
 
 use crate::integrations::{Registry, Snapshot, secret, validate};
+use crate::now_ms;
 use crate::platform::rows;
 use crate::tenants::{self, Tenants};
-use crate::{Error, now_ms};
 
 /// Tells a key from an access token, and lets secret scanners find a leaked one.
 pub const KEY_PREFIX: &str = "hbk_";
@@ -28,7 +29,7 @@ impl ApiKeys {
         Self { tenants: Tenants::new(registry.host.clone()), registry }
     }
 
-    pub fn validate(request: &CreateApiKey) -> Result<(), Error> {
+    pub fn validate(request: &CreateApiKey) -> Result<(), RequestError> {
         validate::line("name", request.name.trim(), 1..=80)?;
         validate::require(!request.scopes.is_empty(), "field `scopes`: must list at least one scope")?;
         validate::require(
@@ -38,11 +39,11 @@ impl ApiKeys {
     }
 
     /// The workspace that the key is limited to.
-    pub async fn workspace_of(&self, key: IntegrationId) -> Result<Option<RoomId>, Error> {
+    pub async fn workspace_of(&self, key: IntegrationId) -> Result<Option<RoomId>, RequestError> {
         self.tenants.of_key(key).await
     }
 
-    pub async fn create(&self, request: CreateApiKey) -> Result<CreatedApiKey, Error> {
+    pub async fn create(&self, request: CreateApiKey) -> Result<CreatedApiKey, RequestError> {
         Self::validate(&request)?;
         let CreateApiKey { name, mut scopes, workspace } = request;
         let workspace = match workspace {
@@ -63,7 +64,7 @@ impl ApiKeys {
         Ok(CreatedApiKey { key: describe(record, workspace), secret })
     }
 
-    async fn make_room(&self) -> Result<(), Error> {
+    async fn make_room(&self) -> Result<(), RequestError> {
         let keys = self.stored().await?;
         let oldest_revoked = keys.iter().filter(|key| key.revoked_at.is_some()).min_by_key(|key| key.revoked_at);
         match oldest_revoked {
@@ -73,7 +74,7 @@ impl ApiKeys {
     }
 
     /// Active keys first, then by age.
-    pub async fn list(&self) -> Result<Vec<ApiKey>, Error> {
+    pub async fn list(&self) -> Result<Vec<ApiKey>, RequestError> {
         let mut keys = self.stored().await?;
         keys.sort_by_key(|key| (key.revoked_at.is_some(), key.created_at));
         let mut described = Vec::with_capacity(keys.len());
@@ -84,9 +85,9 @@ impl ApiKeys {
         Ok(described)
     }
 
-    pub async fn revoke(&self, id: IntegrationId) -> Result<(), Error> {
+    pub async fn revoke(&self, id: IntegrationId) -> Result<(), RequestError> {
         rows::update(&self.registry.host, ApiKeyRecord::key_of(&id), |key: Option<ApiKeyRecord>| {
-            let key = key.ok_or_else(|| Error::new(ErrorCode::NotFound, "no API key has this id"))?;
+            let key = key.ok_or_else(|| RequestError::new(ErrorCode::NotFound, "no API key has this id"))?;
             Ok(ApiKeyRecord { revoked_at: key.revoked_at.or(Some(now_ms())), ..key })
         })
         .await?;
@@ -94,16 +95,16 @@ impl ApiKeys {
     }
 
     /// Errors: `Unauthenticated`.
-    pub async fn verify(&self, secret: &str) -> Result<Arc<ApiKeyRecord>, Error> {
+    pub async fn verify(&self, secret: &str) -> Result<Arc<ApiKeyRecord>, RequestError> {
         let (id, hash) = secret::identify(secret);
         match self.find(id).await?.filter(|key| key.hash == hash) {
             Some(key) if key.revoked_at.is_none() => Ok(key),
-            Some(_) => Err(Error::new(ErrorCode::Unauthenticated, "this API key was revoked")),
-            None => Err(Error::new(ErrorCode::Unauthenticated, "unknown API key")),
+            Some(_) => Err(RequestError::new(ErrorCode::Unauthenticated, "this API key was revoked")),
+            None => Err(RequestError::new(ErrorCode::Unauthenticated, "unknown API key")),
         }
     }
 
-    pub(crate) async fn is_active(&self, id: IntegrationId) -> Result<bool, Error> {
+    pub(crate) async fn is_active(&self, id: IntegrationId) -> Result<bool, RequestError> {
         Ok(self.find(id).await?.is_some_and(|key| key.revoked_at.is_none()))
     }
 
@@ -134,7 +135,7 @@ impl ApiKeys {
         }
     }
 
-    async fn find(&self, id: IntegrationId) -> Result<Option<Arc<ApiKeyRecord>>, Error> {
+    async fn find(&self, id: IntegrationId) -> Result<Option<Arc<ApiKeyRecord>>, RequestError> {
         let known = self.registry.current().keys.get(&id).cloned();
         if known.is_some() {
             return Ok(known);
@@ -143,7 +144,7 @@ impl ApiKeys {
         Ok(rows::get::<ApiKeyRecord>(&self.registry.host, ApiKeyRecord::key_of(&id)).await?.map(Arc::new))
     }
 
-    async fn stored(&self) -> Result<Vec<ApiKeyRecord>, Error> {
+    async fn stored(&self) -> Result<Vec<ApiKeyRecord>, RequestError> {
         rows::list(&self.registry.host, ApiKeyRecord::partition()).await
     }
 }

@@ -3,14 +3,15 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
+use schema::error::RequestError;
 use schema::id::is_canary_id;
 use schema::rest::ServerRoomList;
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use uuid::Uuid;
 
 use super::ServerRooms;
+use crate::room_list;
 use crate::tenants::Tenants;
-use crate::{Error, room_list};
 
 const READS_IN_FLIGHT: usize = 32;
 
@@ -39,7 +40,13 @@ impl RoomFilter {
 
 impl ServerRooms {
     /// Examines up to `limit` rooms, and leaves out deleted ones and the canaries'. Errors: `bad_request` for an invalid cursor.
-    pub async fn list(&self, tenants: &Tenants, filter: &RoomFilter, cursor: Option<&str>, limit: usize) -> Result<ServerRoomList, Error> {
+    pub async fn list(
+        &self,
+        tenants: &Tenants,
+        filter: &RoomFilter,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<ServerRoomList, RequestError> {
         let (candidates, cursor) = self.candidates(tenants, filter, cursor, limit).await?;
         let mut rooms = Vec::new();
         for batch in candidates.chunks(READS_IN_FLIGHT) {
@@ -56,7 +63,7 @@ impl ServerRooms {
     }
 
     /// The id alone would let a client hide its room from the list.
-    async fn is_canary(&self, room: RoomId) -> Result<bool, Error> {
+    async fn is_canary(&self, room: RoomId) -> Result<bool, RequestError> {
         Ok(is_canary_id(room.0) && matches!(self.host.members_unchecked(room, None, 2).await?[..], [(user, _)] if is_canary_id(user.0)))
     }
 
@@ -66,7 +73,7 @@ impl ServerRooms {
         filter: &RoomFilter,
         cursor: Option<&str>,
         limit: usize,
-    ) -> Result<(Vec<RoomId>, Option<String>), Error> {
+    ) -> Result<(Vec<RoomId>, Option<String>), RequestError> {
         let mut ids = match (filter.member, filter.workspace, filter.tenant) {
             (Some(member), ..) => match self.host.routed_rooms_of(member).await? {
                 Some(rooms) => rooms,
@@ -116,8 +123,8 @@ impl ServerRooms {
 }
 
 /// Returns the last room of the previous page.
-fn parse(cursor: Option<&str>) -> Result<Option<RoomId>, Error> {
+fn parse(cursor: Option<&str>) -> Result<Option<RoomId>, RequestError> {
     let id = |cursor: &str| Uuid::from_slice(&URL_SAFE_NO_PAD.decode(cursor).ok()?).ok().map(RoomId);
-    let invalid = || Error::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page");
+    let invalid = || RequestError::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page");
     cursor.map(|cursor| id(cursor).ok_or_else(invalid)).transpose()
 }

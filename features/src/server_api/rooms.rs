@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use schema::access::RoomAccess;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::event::SettingsUpdate;
 use schema::record::StoredRoomData;
 use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, RoomAccessSettings, ServerRoom, UpdateRoom};
@@ -18,7 +19,7 @@ use crate::integrations::validate;
 use crate::moderation::room_types::{self, RoomTypes};
 use crate::tenants::{Tenants, prepare_room, room_id_in};
 use crate::workspaces::deliberate_cmid;
-use crate::{Error, Host, Rejected, derive_cmid};
+use crate::{Host, derive_cmid};
 
 #[derive(Clone)]
 pub struct ServerRooms {
@@ -31,10 +32,10 @@ impl ServerRooms {
         Self { host, data }
     }
 
-    pub async fn get(&self, room: RoomId) -> Result<ServerRoom, Error> {
+    pub async fn get(&self, room: RoomId) -> Result<ServerRoom, RequestError> {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         if self.host.is_deleted(room).await? {
-            return Err(Error::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
+            return Err(RequestError::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
         }
         let StoredRoomData { record: data, extra } = self.data.stored(room).await?;
         Ok(ServerRoom {
@@ -52,14 +53,14 @@ impl ServerRooms {
     }
 
     /// With a `tenant`, the external id is unique within that workspace, and the room belongs to it.
-    pub async fn ensure(&self, tenant: Option<RoomId>, request: EnsureRoom) -> Result<ServerRoom, Error> {
+    pub async fn ensure(&self, tenant: Option<RoomId>, request: EnsureRoom) -> Result<ServerRoom, RequestError> {
         let (room, tenant) = match (request.kind, &request.external_id) {
             (Some(RoomKind::Direct), _) => direct::identify(&self.host, tenant, &request).await?,
             (_, Some(external_id)) => {
                 validate::line("external_id", external_id, 1..=512)?;
                 (room_id_in(tenant, external_id), tenant)
             }
-            (_, None) => return Err(Error::new(ErrorCode::BadRequest, "missing field `external_id`; only a direct room has none")),
+            (_, None) => return Err(RequestError::new(ErrorCode::BadRequest, "missing field `external_id`; only a direct room has none")),
         };
         let EnsureRoom { external_id, kind, settings, owner, members, custom, room_type, labels } = request;
         let external_id = external_id.as_deref();
@@ -77,7 +78,7 @@ impl ServerRooms {
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, command).await {
                 Ok(_) => created = true,
-                Err(Rejected(refusal)) if refusal.code == ErrorCode::IdConflict => {}
+                Err(refusal) if refusal.code == ErrorCode::IdConflict => {}
                 Err(rejected) => return Err(rejected.into()),
             }
             self.host.read_barrier(room).await?;
@@ -96,7 +97,7 @@ impl ServerRooms {
     }
 
     /// Changes the room's settings and its type. A refused request changes neither.
-    pub async fn change(&self, room: RoomId, request: UpdateRoom, types: &RoomTypes) -> Result<ServerRoom, Error> {
+    pub async fn change(&self, room: RoomId, request: UpdateRoom, types: &RoomTypes) -> Result<ServerRoom, RequestError> {
         let UpdateRoom { name, topic, public, archived, room_type } = request;
         let room_type = room_type.map(|name| (!name.is_empty()).then_some(name));
         if let Some(Some(name)) = &room_type {
@@ -112,7 +113,7 @@ impl ServerRooms {
     }
 
     /// Adds no event if the room already has these settings.
-    pub async fn update_settings(&self, room: RoomId, update: SettingsUpdate) -> Result<ServerRoom, Error> {
+    pub async fn update_settings(&self, room: RoomId, update: SettingsUpdate) -> Result<ServerRoom, RequestError> {
         self.host.read_barrier(room).await?;
         let current = self.get(room).await?;
         let settings = update.apply(&current.settings);
@@ -123,26 +124,26 @@ impl ServerRooms {
         if let Some(workspace) = settings.workspace
             && self.host.room(workspace).await?.is_some_and(|view| view.settings.archived)
         {
-            return Err(Error::new(ErrorCode::Archived, "the channel's workspace is archived; restore that first"));
+            return Err(RequestError::new(ErrorCode::Archived, "the channel's workspace is archived; restore that first"));
         }
         self.host.submit(UserId::SYSTEM, room, deliberate_cmid(), RoomCommand::UpdateSettings(Box::new(update))).await?;
         self.host.read_barrier(room).await?;
         self.get(room).await
     }
 
-    pub async fn access(&self, room: RoomId) -> Result<RoomAccess, Error> {
+    pub async fn access(&self, room: RoomId) -> Result<RoomAccess, RequestError> {
         self.get(room).await?;
         Ok(self.host.room_access(room).await?)
     }
 
-    pub async fn access_settings(&self, room: RoomId) -> Result<RoomAccessSettings, Error> {
+    pub async fn access_settings(&self, room: RoomId) -> Result<RoomAccessSettings, RequestError> {
         self.get(room).await?;
         let (access, settings) = self.host.access_settings(room).await?;
         Ok(RoomAccessSettings::new(access, settings.unwrap_or_default()))
     }
 
     /// Adds no event if the room already has these settings, so a backend can call it at every start.
-    pub async fn set_access_settings(&self, room: RoomId, wanted: RoomAccessSettings) -> Result<(), Error> {
+    pub async fn set_access_settings(&self, room: RoomId, wanted: RoomAccessSettings) -> Result<(), RequestError> {
         self.host.read_barrier(room).await?;
         self.get(room).await?;
         let (access, settings) = self.host.access_settings(room).await?;
@@ -155,7 +156,7 @@ impl ServerRooms {
     }
 
     /// Skips changes that are already in effect, so a repeated request adds no events.
-    pub async fn change_members(&self, room: RoomId, request: ChangeMembers) -> Result<BatchResults, Error> {
+    pub async fn change_members(&self, room: RoomId, request: ChangeMembers) -> Result<BatchResults, RequestError> {
         let ChangeMembers { add, remove } = request;
         let users: Vec<UserId> = add.iter().map(|member| member.user).chain(remove.iter().copied()).collect();
         batch::check_size(users.len())?;

@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::rest::{MessageStream, StreamOutcome, StreamStatus};
 use schema::{Cmid, ErrorCode, EventBody, JobId, RoomId, UserId, limits};
 use serde_json::json;
 
 use super::{BotStream, Streams, append, not_open};
+use crate::derive_cmid;
 use crate::integrations::validate;
 use crate::webhooks::Verdict;
-use crate::{Error, derive_cmid};
 
 /// The key in a stored message's `custom` that names its stream and outcome.
 const MARKER: &str = "hubbub:stream";
@@ -29,14 +30,14 @@ impl Streams {
         id: JobId,
         text: Option<String>,
         custom: Option<Custom>,
-    ) -> Result<StreamStatus, Error> {
+    ) -> Result<StreamStatus, RequestError> {
         let Some(live) = self.find(user, room, id) else { return self.stored(user, room, id).await?.ok_or_else(not_open) };
         append(&live, "", None)?;
         let text = text.unwrap_or_else(|| live.input.borrow().clone());
         validate::require(!text.trim().is_empty(), "field `text`: the stream is empty; append text or cancel it")?;
         super::text::check(&text)?;
         if text.len() > limits::TEXT_BYTES_MAX {
-            return Err(Error::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
+            return Err(RequestError::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
         }
         self.store(&live, text, custom.unwrap_or_default(), StreamOutcome::Complete).await
     }
@@ -56,11 +57,17 @@ impl Streams {
         self.end(live, StreamOutcome::Cancelled);
     }
 
-    async fn store(&self, live: &Arc<BotStream>, text: String, custom: Custom, outcome: StreamOutcome) -> Result<StreamStatus, Error> {
+    async fn store(
+        &self,
+        live: &Arc<BotStream>,
+        text: String,
+        custom: Custom,
+        outcome: StreamOutcome,
+    ) -> Result<StreamStatus, RequestError> {
         let MessageStream { id, room, user, reply, thread, .. } = live.snapshot();
         let mut fields = custom.fields().clone();
         fields.insert(MARKER.to_owned(), json!({ "id": id, "outcome": outcome }));
-        let custom = Custom::new(fields).map_err(|reason| Error::new(ErrorCode::BadRequest, reason))?;
+        let custom = Custom::new(fields).map_err(|reason| RequestError::new(ErrorCode::BadRequest, reason))?;
         let length = text.len() as u32;
         let message = Message { text, reply, thread, custom: Some(custom), ..Message::default() };
         let result = match self.post(user, room, self.cmid(user, id), message).await {
@@ -73,19 +80,19 @@ impl Streams {
         result
     }
 
-    async fn post(&self, user: UserId, room: RoomId, cmid: Cmid, message: Message) -> Result<u64, Error> {
+    async fn post(&self, user: UserId, room: RoomId, cmid: Cmid, message: Message) -> Result<u64, RequestError> {
         let command = RoomCommand::post(message);
         let verdict = self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &command).await;
         let command = match verdict {
             Verdict::Allow => command,
             Verdict::Rewrite(rewritten) => rewritten,
-            Verdict::Reject(error) => return Err(error.without_reason()),
+            Verdict::Reject(error) => return Err(error),
         };
         Ok(self.host.submit(user, room, cmid, command).await?.seq)
     }
 
     /// The status of a stream whose message is stored.
-    pub(super) async fn stored(&self, user: UserId, room: RoomId, id: JobId) -> Result<Option<StreamStatus>, Error> {
+    pub(super) async fn stored(&self, user: UserId, room: RoomId, id: JobId) -> Result<Option<StreamStatus>, RequestError> {
         let cmid = self.cmid(user, id);
         if !self.host.has_committed(user, room, cmid).await? {
             return Ok(None);

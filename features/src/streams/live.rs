@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::{JobId, RoomId, UserId};
 use serde::Serialize;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
+use crate::Host;
 use crate::moderation::Moderation;
-use crate::{Error, Host};
 
 /// The first text is sent at once, and later text in batches, so that a fast writer cannot flood a large room.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(80);
@@ -125,7 +126,7 @@ impl<F: Frame, I> Live<F, I> {
         }
     }
 
-    async fn may_show(&self, moderation: &Moderation, author: UserId, text: &str) -> Result<bool, Error> {
+    async fn may_show(&self, moderation: &Moderation, author: UserId, text: &str) -> Result<bool, RequestError> {
         Ok(moderation.allows_text(author, self.room, text).await? && !self.is_encrypted().await?)
     }
 

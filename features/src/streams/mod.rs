@@ -14,6 +14,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use schema::authz::Action;
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::rest::{MessageStream, MessageStreams, OpenStream, StreamOutcome, StreamStatus};
 use schema::{ErrorCode, JobId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
@@ -27,7 +28,7 @@ use crate::integrations::Registry;
 use crate::moderation::Moderation;
 use crate::platform::shares::Shares;
 use crate::webhooks::BeforeSend;
-use crate::{Caller, Error, Host, RoomService};
+use crate::{Caller, Host, RoomService};
 
 /// Open streams on one node.
 const STREAMS_MAX: usize = 10_000;
@@ -89,7 +90,7 @@ impl RoomService for Streams {
     type Request = Request;
     type Response = Response;
 
-    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Response, Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Response, RequestError> {
         let Caller { room, user, .. } = caller;
         if !matches!(request, Request::List) {
             self.require_bot(user)?;
@@ -125,7 +126,7 @@ impl Streams {
     }
 
     /// Runs the request on the room's owner node.
-    pub async fn call(&self, user: UserId, room: RoomId, request: Request) -> Result<Response, Error> {
+    pub async fn call(&self, user: UserId, room: RoomId, request: Request) -> Result<Response, RequestError> {
         match request {
             Request::List => self.host.rpc::<Self>(user, room, &Request::List).await,
             request => {
@@ -135,19 +136,19 @@ impl Streams {
         }
     }
 
-    async fn list(&self, user: UserId, room: RoomId) -> Result<MessageStreams, Error> {
+    async fn list(&self, user: UserId, room: RoomId) -> Result<MessageStreams, RequestError> {
         self.host.authorize(user, room, Action::Read).await?;
         Ok(MessageStreams { streams: self.open.visible_to(user, room).iter().map(|live| live.snapshot()).collect() })
     }
 
-    fn require_bot(&self, user: UserId) -> Result<(), Error> {
-        if self.registry.is_bot(user) { Ok(()) } else { Err(Error::new(ErrorCode::Forbidden, "only bots can stream messages")) }
+    fn require_bot(&self, user: UserId) -> Result<(), RequestError> {
+        if self.registry.is_bot(user) { Ok(()) } else { Err(RequestError::new(ErrorCode::Forbidden, "only bots can stream messages")) }
     }
 
-    async fn admit(&self, budget: Budget, user: UserId, room: RoomId) -> Result<(), Error> {
+    async fn admit(&self, budget: Budget, user: UserId, room: RoomId) -> Result<(), RequestError> {
         let key: [u8; 32] = Sha256::new_with_prefix(user).chain_update(room).finalize().into();
         let counted = self.budgets.count(budget, key).await?;
-        counted.map_err(|_| Error::new(ErrorCode::RateLimited, format!("too many {} in this room; retry later", budget.name)))
+        counted.map_err(|_| RequestError::new(ErrorCode::RateLimited, format!("too many {} in this room; retry later", budget.name)))
     }
 
     fn find(&self, user: UserId, room: RoomId, id: JobId) -> Option<Arc<BotStream>> {
@@ -163,7 +164,7 @@ impl Streams {
 }
 
 /// Any append, even of known text, restarts the idle timeout.
-fn append(live: &BotStream, text: &str, offset: Option<u32>) -> Result<StreamStatus, Error> {
+fn append(live: &BotStream, text: &str, offset: Option<u32>) -> Result<StreamStatus, RequestError> {
     let mut result = Ok(());
     live.input.send_modify(|received| result = text::append(received, text, offset));
     result.map(|()| status(live))
@@ -173,6 +174,6 @@ fn status(live: &BotStream) -> StreamStatus {
     StreamStatus { id: live.id, length: live.input.borrow().len() as u32, outcome: None, seq: None }
 }
 
-fn not_open() -> Error {
-    Error::new(ErrorCode::NotFound, "the stream is not open; open it again with the same `key` and the text so far")
+fn not_open() -> RequestError {
+    RequestError::new(ErrorCode::NotFound, "the stream is not open; open it again with the same `key` and the text so far")
 }

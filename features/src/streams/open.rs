@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::rest::{MessageStream, OpenStream, StreamOutcome, StreamStatus};
 use schema::{ErrorCode, JobId, RoomId, UserId};
 use store::ephemeral::Budget;
@@ -13,8 +14,8 @@ use uuid::Uuid;
 
 use super::live::{Live, TextSource};
 use super::{BotStream, Streams, append, text};
+use crate::derive_cmid;
 use crate::integrations::validate;
-use crate::{Error, derive_cmid};
 
 const STREAMS_PER_ROOM_MAX: usize = 16;
 /// For each bot in each room: the default rate of a user's posts.
@@ -40,7 +41,7 @@ impl TextSource for Appends {
 }
 
 impl Streams {
-    pub(super) async fn open(self: &Arc<Self>, user: UserId, room: RoomId, request: OpenStream) -> Result<StreamStatus, Error> {
+    pub(super) async fn open(self: &Arc<Self>, user: UserId, room: RoomId, request: OpenStream) -> Result<StreamStatus, RequestError> {
         let OpenStream { key, text: initial, reply, thread } = request;
         let is_repeatable = key.is_some();
         let key = key.unwrap_or_else(|| Uuid::new_v4().to_string());
@@ -61,10 +62,10 @@ impl Streams {
     }
 
     /// Refuses a stream whose message the room would refuse.
-    async fn check(&self, stream: &MessageStream) -> Result<(), Error> {
+    async fn check(&self, stream: &MessageStream) -> Result<(), RequestError> {
         self.host.permit(stream.user, stream.room, Action::Post).await?;
         if self.host.is_encrypted(stream.room).await? {
-            return Err(Error::new(ErrorCode::Forbidden, "streaming is unavailable in end-to-end encrypted rooms"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "streaming is unavailable in end-to-end encrypted rooms"));
         }
         for (field, seq) in [("reply", stream.reply), ("thread", stream.thread.map(|thread| thread.root))] {
             let Some(seq) = seq else { continue };
@@ -74,7 +75,7 @@ impl Streams {
         Ok(())
     }
 
-    fn start(self: &Arc<Self>, state: MessageStream, tenant: Option<RoomId>) -> Result<Arc<BotStream>, Error> {
+    fn start(self: &Arc<Self>, state: MessageStream, tenant: Option<RoomId>) -> Result<Arc<BotStream>, RequestError> {
         let id = state.id;
         let room = state.room;
         let user = state.user;
@@ -84,9 +85,9 @@ impl Streams {
         }
         if self.open.visible_to(user, room).len() >= STREAMS_PER_ROOM_MAX {
             let detail = format!("a room can have at most {STREAMS_PER_ROOM_MAX} open streams; finish one first");
-            return Err(Error::new(ErrorCode::RateLimited, detail));
+            return Err(RequestError::new(ErrorCode::RateLimited, detail));
         }
-        let full = || Error::new(ErrorCode::Busy, "this node has too many open streams; retry later");
+        let full = || RequestError::new(ErrorCode::Busy, "this node has too many open streams; retry later");
         let permit = self.permits.try_acquire(tenant).ok_or_else(full)?;
         let (input, received) = watch::channel(String::new());
         let registration = self.open.start(Live::new(self.host.clone(), id, room, user, state, input));

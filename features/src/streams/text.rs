@@ -1,28 +1,31 @@
 //! Pure. Adds a bot's text to a stream, so that a repeated request changes nothing.
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::limits::TEXT_BYTES_MAX;
 
-use crate::Error;
 use crate::integrations::validate;
 
 /// The room would refuse the finished message, and the whole stream would be lost.
-pub fn check(text: &str) -> Result<(), Error> {
+pub fn check(text: &str) -> Result<(), RequestError> {
     validate::require(!text.contains('\0'), "field `text`: must not contain a NUL character")
 }
 
 /// `text` starts at the byte `offset`, or else at the end. The part that `received` already covers must match it.
-pub fn append(received: &mut String, text: &str, offset: Option<u32>) -> Result<(), Error> {
+pub fn append(received: &mut String, text: &str, offset: Option<u32>) -> Result<(), RequestError> {
     check(text)?;
     let length = received.len();
     let known = received.get(offset.map_or(length, |offset| offset as usize)..);
     let added = known.and_then(|known| if known.starts_with(text) { Some("") } else { text.strip_prefix(known) });
     let Some(added) = added else {
         let detail = format!("field `offset`: the text does not continue the stream, which has {length} bytes");
-        return Err(Error::new(ErrorCode::IdConflict, detail));
+        return Err(RequestError::new(ErrorCode::IdConflict, detail));
     };
     if length + added.len() > TEXT_BYTES_MAX {
-        return Err(Error::new(ErrorCode::TooLong, "field `text`: the stream would exceed `text_bytes_max`; finish it and open another"));
+        return Err(RequestError::new(
+            ErrorCode::TooLong,
+            "field `text`: the stream would exceed `text_bytes_max`; finish it and open another",
+        ));
     }
     received.push_str(added);
     Ok(())

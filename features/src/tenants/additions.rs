@@ -2,12 +2,11 @@
 //!
 //! Invariant: a user can add a tenant's user only to that tenant's rooms.
 
+use schema::error::{Reason, RequestError};
 use schema::record::{InviteLink, TenancyKind, User};
-use schema::refusal::{Reason, RequestError};
 use schema::{ErrorCode, InviteId, RoomId, RoomKind, UserId};
 
 use super::{Contacts, Permission, Tenants, assign};
-use crate::Error;
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
 
@@ -26,7 +25,7 @@ pub(crate) struct Entry<'a> {
 
 impl Tenants {
     /// Returns the refusal, if any. A new room with a tenant's user is assigned to that tenant.
-    pub(crate) async fn screen(&self, entry: Entry<'_>) -> Result<Option<RequestError>, Error> {
+    pub(crate) async fn screen(&self, entry: Entry<'_>) -> Result<Option<RequestError>, RequestError> {
         let Entry { sender, room, workspace, creates, .. } = entry;
         let users: Vec<UserId> = entry.users.iter().copied().filter(|user| *user != UserId::ASSISTANT).collect();
         let own = self.of_user(sender).await?;
@@ -65,7 +64,7 @@ impl Tenants {
         Ok(None)
     }
 
-    async fn are_contacts(&self, entry: &Entry<'_>, users: Vec<UserId>) -> Result<bool, Error> {
+    async fn are_contacts(&self, entry: &Entry<'_>, users: Vec<UserId>) -> Result<bool, RequestError> {
         let strangers = self.strangers(entry.sender, users).await?;
         if strangers.is_empty() || rows::get::<User>(&self.host, User::key_of(entry.sender)).await?.is_some_and(|user| user.admin) {
             return Ok(true);
@@ -76,7 +75,7 @@ impl Tenants {
     }
 
     /// Those of `users` who are no contacts of `sender`.
-    async fn strangers(&self, sender: UserId, users: Vec<UserId>) -> Result<Vec<UserId>, Error> {
+    async fn strangers(&self, sender: UserId, users: Vec<UserId>) -> Result<Vec<UserId>, RequestError> {
         let mut strangers = Vec::new();
         if users.is_empty() {
             return Ok(strangers);

@@ -4,25 +4,25 @@ use std::collections::HashSet;
 
 use futures_util::future::try_join_all;
 use schema::access::ViewerPolicy;
+use schema::error::RequestError;
 use schema::limits::PAGE_MAX;
 use schema::record::{AuthorSpan, Record, TenancyKind};
 use schema::{RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::{Contacts, Tenants};
-use crate::Error;
 use crate::platform::batches::in_batches;
 
 const READS_AT_ONCE: usize = 32;
 
 impl Tenants {
     /// A tenant's users are confined whatever the policy, because their tenant's key can obtain their tokens.
-    pub async fn is_confined(&self, user: UserId) -> Result<bool, Error> {
+    pub async fn is_confined(&self, user: UserId) -> Result<bool, RequestError> {
         Ok(self.policy.contacts == Contacts::Workspace || self.of_user(user).await?.is_some())
     }
 
     /// Whether the user must not learn that a stranger's id exists.
-    pub async fn sees_only_contacts(&self, user: UserId) -> Result<bool, Error> {
+    pub async fn sees_only_contacts(&self, user: UserId) -> Result<bool, RequestError> {
         Ok(self.is_confined(user).await? || self.is_customer(user).await?)
     }
 
@@ -30,7 +30,7 @@ impl Tenants {
     ///
     /// Besides contacts, a confined user sees the authors in their rooms: current and former members, and viewers who wrote there.
     /// A customer sees only those, whatever the policy. For any other viewer, the same rule applies to unlisted accounts alone.
-    pub async fn visible(&self, viewer: UserId, users: &[UserId]) -> Result<HashSet<UserId>, Error> {
+    pub async fn visible(&self, viewer: UserId, users: &[UserId]) -> Result<HashSet<UserId>, RequestError> {
         let mut visible: HashSet<UserId> = users.iter().copied().collect();
         let mut others: Vec<UserId> = visible.iter().copied().filter(|user| ![viewer, UserId::ASSISTANT].contains(user)).collect();
         if !others.is_empty() && !self.sees_only_contacts(viewer).await? {
@@ -72,25 +72,25 @@ impl Tenants {
     }
 
     /// Whether the room is in another workspace than the user's tenant. For such a room, the user does not count as signed in.
-    pub async fn is_foreign(&self, user: UserId, room: RoomId) -> Result<bool, Error> {
+    pub async fn is_foreign(&self, user: UserId, room: RoomId) -> Result<bool, RequestError> {
         let Some(tenant) = self.of_user(user).await? else { return Ok(false) };
         Ok(self.of_room(room).await?.is_some_and(|workspace| workspace != tenant))
     }
 
     /// Whether the rooms belong to two different workspaces.
-    pub(crate) async fn separates(&self, one: RoomId, other: RoomId) -> Result<bool, Error> {
+    pub(crate) async fn separates(&self, one: RoomId, other: RoomId) -> Result<bool, RequestError> {
         Ok(self.of_room(one).await?.zip(self.of_room(other).await?).is_some_and(|(one, other)| one != other))
     }
 
     /// Whether tenancy keeps a signed-in user without a viewer token from viewing the room.
-    pub async fn hides(&self, user: UserId, room: RoomId) -> Result<bool, Error> {
+    pub async fn hides(&self, user: UserId, room: RoomId) -> Result<bool, RequestError> {
         Ok(self.is_foreign(user, room).await?
             && self.host.room_access(room).await?.viewers != ViewerPolicy::Anyone
             && self.host.role(room, user).await?.is_none())
     }
 
     /// The workspaces that give the user contacts. For a tenant's user, only the tenant counts.
-    pub async fn workspaces_of(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
+    pub async fn workspaces_of(&self, user: UserId) -> Result<Vec<RoomId>, RequestError> {
         if let Some(tenant) = self.of_user(user).await? {
             return Ok(if self.host.role(tenant, user).await?.is_none() { Vec::new() } else { vec![tenant] });
         }
@@ -105,7 +105,7 @@ impl Tenants {
     }
 
     /// Those of `users` who are members of none of the workspaces.
-    pub async fn outside(&self, workspaces: &[RoomId], mut users: Vec<UserId>) -> Result<Vec<UserId>, Error> {
+    pub async fn outside(&self, workspaces: &[RoomId], mut users: Vec<UserId>) -> Result<Vec<UserId>, RequestError> {
         for workspace in workspaces {
             let mut remaining = Vec::new();
             for page in users.chunks(PAGE_MAX) {
@@ -123,12 +123,12 @@ impl Tenants {
     }
 
     /// `rooms` are the viewer's, sorted.
-    async fn knows(&self, viewer: UserId, user: UserId, rooms: &[RoomId]) -> Result<bool, Error> {
+    async fn knows(&self, viewer: UserId, user: UserId, rooms: &[RoomId]) -> Result<bool, RequestError> {
         Ok(self.has_met(user, rooms).await? || self.serves(viewer, user).await?)
     }
 
     /// Whether the user is or was in one of the rooms, or wrote to one as a viewer. `rooms` is sorted.
-    async fn has_met(&self, user: UserId, rooms: &[RoomId]) -> Result<bool, Error> {
+    async fn has_met(&self, user: UserId, rooms: &[RoomId]) -> Result<bool, RequestError> {
         // Each read skips to the next of `rooms`, so the shorter of the two lists limits the cost.
         let mut remaining = rooms;
         while let Some(&room) = remaining.first() {

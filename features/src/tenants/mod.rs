@@ -19,14 +19,15 @@ use std::sync::Arc;
 pub(crate) use additions::Entry;
 pub use names::{issuer_in, room_id_in, split_issuer};
 pub use policy::{Contacts, Directory, Permission, Policy};
+use schema::error::RequestError;
 use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
 use schema::{ErrorCode, IntegrationId, RoomId, RoomKind, UserId};
 pub(crate) use state::{is_suspended, state_of, suspension_error};
 use store::{Expect, Range, RecordsExt};
 use uuid::Uuid;
 
+use crate::Host;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 #[derive(Clone)]
 pub struct Tenants {
@@ -51,18 +52,18 @@ impl Tenants {
     }
 
     /// The tenant that owns the account. Joining a workspace does not make a user its property.
-    pub async fn of_user(&self, user: UserId) -> Result<Option<RoomId>, Error> {
+    pub async fn of_user(&self, user: UserId) -> Result<Option<RoomId>, RequestError> {
         Ok(self.cached(TenancyKind::User, user.0).await?)
     }
 
     /// The workspace that the key is limited to.
-    pub async fn of_key(&self, key: IntegrationId) -> Result<Option<RoomId>, Error> {
+    pub async fn of_key(&self, key: IntegrationId) -> Result<Option<RoomId>, RequestError> {
         Ok(self.cached(TenancyKind::ApiKey, key.0).await?)
     }
 
     /// The room's scope for moderation, the audit log, retention and deletion: a workspace itself, a channel's workspace, or the tenant of
     /// a group or direct room. `None` also if the room does not exist.
-    pub async fn of_room(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+    pub async fn of_room(&self, room: RoomId) -> Result<Option<RoomId>, RequestError> {
         Ok(self.workspace_of(room).await?)
     }
 
@@ -95,19 +96,19 @@ impl Tenants {
     }
 
     /// Finds a workspace by its external id or its id. Errors: `NotFound`.
-    pub async fn find(&self, name: &str) -> Result<RoomId, Error> {
+    pub async fn find(&self, name: &str) -> Result<RoomId, RequestError> {
         for room in [Some(room_id_in(None, name)), name.parse().ok()].into_iter().flatten() {
             if self.of_room(room).await? == Some(room) && !self.host.is_deleted(room).await? {
                 return Ok(room);
             }
         }
-        Err(Error::new(ErrorCode::NotFound, "no workspace has this id or external id; create it with `POST /v1/server/rooms`"))
+        Err(RequestError::new(ErrorCode::NotFound, "no workspace has this id or external id; create it with `POST /v1/server/rooms`"))
     }
 
     /// The room that an external id means to a user: their tenant's if it exists, and otherwise the server's.
     ///
     /// A workspace's external id and a line feed in front of it select that tenant. No external id contains a line feed.
-    pub async fn room_named(&self, user: Option<UserId>, external_id: &str) -> Result<RoomId, Error> {
+    pub async fn room_named(&self, user: Option<UserId>, external_id: &str) -> Result<RoomId, RequestError> {
         if let Some((workspace, external_id)) = external_id.split_once('\n') {
             return Ok(room_id_in(Some(room_id_in(None, workspace)), external_id));
         }
@@ -117,21 +118,27 @@ impl Tenants {
     }
 
     /// Whether the room has this external id in its own tenant.
-    pub async fn is_named(&self, room: RoomId, external_id: &str) -> Result<bool, Error> {
+    pub async fn is_named(&self, room: RoomId, external_id: &str) -> Result<bool, RequestError> {
         Ok(room == room_id_in(self.of_room(room).await?, external_id))
     }
 
     /// A page of the tenant's users, ordered by id. An interrupted creation can leave an id without an account.
-    pub async fn users(&self, workspace: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<UserId>, Error> {
+    pub async fn users(&self, workspace: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<UserId>, RequestError> {
         Ok(self.page(TenancyKind::User, workspace, after.map(|user| user.0), limit).await?.into_iter().map(UserId).collect())
     }
 
     /// Like `users`, for the rooms that were created by the tenant's keys or with its users.
-    pub async fn rooms(&self, workspace: RoomId, after: Option<RoomId>, limit: usize) -> Result<Vec<RoomId>, Error> {
+    pub async fn rooms(&self, workspace: RoomId, after: Option<RoomId>, limit: usize) -> Result<Vec<RoomId>, RequestError> {
         Ok(self.page(TenancyKind::Room, workspace, after.map(|room| room.0), limit).await?.into_iter().map(RoomId).collect())
     }
 
-    pub(crate) async fn page(&self, kind: TenancyKind, workspace: RoomId, after: Option<Uuid>, limit: usize) -> Result<Vec<Uuid>, Error> {
+    pub(crate) async fn page(
+        &self,
+        kind: TenancyKind,
+        workspace: RoomId,
+        after: Option<Uuid>,
+        limit: usize,
+    ) -> Result<Vec<Uuid>, RequestError> {
         let last = TenantEntry(Tenancy { kind, id: after.unwrap_or_default(), workspace }).key();
         let from = [&last.sort[..], &[0]].concat();
         let entries = self.host.records().list::<TenantEntry>(Range::all(last, limit).from(from)).await?;
@@ -162,7 +169,7 @@ pub(crate) async fn share_of(host: &Host, user: UserId) -> Option<RoomId> {
 /// Gives a user, room or key its tenant. It must run before the subject is created, and can be repeated.
 ///
 /// Errors: `Forbidden` if the tenant is suspended.
-pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId) -> Result<(), Error> {
+pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId) -> Result<(), RequestError> {
     if is_suspended(host, workspace).await? {
         return Err(suspension_error());
     }
@@ -175,10 +182,10 @@ pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId)
 }
 
 /// Must run before an API key creates a room. `workspace` is the key's limit.
-pub async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, kind: RoomKind) -> Result<(), Error> {
+pub async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, kind: RoomKind) -> Result<(), RequestError> {
     match workspace {
         None => Ok(()),
-        Some(_) if kind == RoomKind::Workspace => Err(Error::new(ErrorCode::Forbidden, "a tenant cannot create another workspace")),
+        Some(_) if kind == RoomKind::Workspace => Err(RequestError::new(ErrorCode::Forbidden, "a tenant cannot create another workspace")),
         Some(workspace) => assign(host, TenancyKind::Room, room.0, workspace).await,
     }
 }

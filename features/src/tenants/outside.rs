@@ -3,12 +3,12 @@
 //! Their contacts are the workspace's staff: the members who are neither guests nor customers.
 
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::{Extended, Record, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
 use schema::{Role, RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::Tenants;
-use crate::Error;
 use crate::platform::rows;
 
 type StoredEntry = Extended<TenantEntry, TenantEntryExtra>;
@@ -22,7 +22,7 @@ impl Tenants {
     /// Stores `is_member`, if given, and returns whether the user stays outside. `Some(false)` also removes a member.
     ///
     /// `workspace` must be the user's tenant.
-    pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, Error> {
+    pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, RequestError> {
         let Some(is_member) = is_member else { return Ok(self.is_outside(workspace, user).await?) };
         rows::edit(&self.host, entry(workspace, user), move |row: &mut StoredEntry| row.extra.outside = !is_member).await?;
         if !is_member && self.host.role(workspace, user).await?.is_some() {
@@ -36,7 +36,7 @@ impl Tenants {
     }
 
     /// Whether the user may find and contact the workspace's outside users. For a tenant's user, only the tenant counts.
-    pub async fn is_staff(&self, workspace: RoomId, user: UserId) -> Result<bool, Error> {
+    pub async fn is_staff(&self, workspace: RoomId, user: UserId) -> Result<bool, RequestError> {
         if self.of_user(user).await?.is_some_and(|own| own != workspace) {
             return Ok(false);
         }
@@ -45,13 +45,13 @@ impl Tenants {
     }
 
     /// Whether `user` is an outside user of a workspace in which `staff` is staff.
-    pub(super) async fn serves(&self, staff: UserId, user: UserId) -> Result<bool, Error> {
+    pub(super) async fn serves(&self, staff: UserId, user: UserId) -> Result<bool, RequestError> {
         let Some(workspace) = self.of_user(user).await? else { return Ok(false) };
         Ok(self.is_staff(workspace, staff).await? && self.is_outside(workspace, user).await?)
     }
 
     /// The outside users among the tenant's first `limit` users, and whether it may have further users.
-    pub async fn first_outside_users(&self, workspace: RoomId, limit: usize) -> Result<(Vec<UserId>, bool), Error> {
+    pub async fn first_outside_users(&self, workspace: RoomId, limit: usize) -> Result<(Vec<UserId>, bool), RequestError> {
         let range = Range::all(entry(workspace, UserId::default()).key(), limit);
         let entries = self.host.records().list::<StoredEntry>(range).await?;
         let has_more = entries.len() == limit;
@@ -59,7 +59,7 @@ impl Tenants {
     }
 
     /// Those of `users` who are outside users of the workspace.
-    pub async fn outside_users_among(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<UserId>, Error> {
+    pub async fn outside_users_among(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<UserId>, RequestError> {
         let keys = users.iter().map(|user| entry(workspace, *user).key()).collect();
         let entries = rows::get_all::<StoredEntry>(&self.host, keys).await?;
         Ok(outside_users(entries.into_iter().flatten()))

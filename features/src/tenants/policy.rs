@@ -3,13 +3,12 @@
 use std::collections::HashMap;
 
 use schema::UserId;
+use schema::error::{Reason, RequestError};
 use schema::record::ManagedAccount;
-use schema::refusal::{Reason, RequestError};
 use serde::{Deserialize, Serialize};
 use store::RecordsExt;
 
 use super::{Tenants, split_issuer};
-use crate::Error;
 
 /// Whom a user may contact and look up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,7 +54,7 @@ impl Permission {
             Self::EditProfile => "editing your profile",
             Self::DeleteAccount => "deleting your account",
         };
-        RequestError::forbidden(Reason::NotPermitted, format!("{}: {action}", Reason::NOT_PERMITTED_MESSAGE))
+        RequestError::forbidden(Reason::NotPermitted, format!("{}: {action}", Reason::NotPermitted.message()))
     }
 }
 
@@ -80,7 +79,7 @@ impl Policy {
 
 impl Tenants {
     /// An account with several identities needs the permission from the issuer of each. One without any has all permissions.
-    pub async fn permits(&self, user: UserId, permission: Permission) -> Result<bool, Error> {
+    pub async fn permits(&self, user: UserId, permission: Permission) -> Result<bool, RequestError> {
         Ok(!self.is_denied(user, permission).await?)
     }
 
@@ -93,7 +92,7 @@ impl Tenants {
     }
 
     /// Errors: `Forbidden`.
-    pub async fn require(&self, user: UserId, permission: Permission) -> Result<(), Error> {
+    pub async fn require(&self, user: UserId, permission: Permission) -> Result<(), RequestError> {
         if self.permits(user, permission).await? { Ok(()) } else { Err(permission.refusal().into()) }
     }
 }

@@ -1,13 +1,13 @@
 //! A tenant's stored state. These reads bypass every cache, and do not depend on the node that owns the workspace.
 
+use schema::error::{Reason, RequestError};
 use schema::record::{RoomTombstone, TenancyKind, TenantState, User};
-use schema::refusal::Reason;
 use schema::{ErrorCode, RoomId, UserId};
 use store::RecordsExt;
 
 use super::Tenants;
+use crate::Host;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 pub(crate) async fn state_of(host: &Host, workspace: RoomId) -> Result<TenantState, store::Error> {
     rows::load(host, TenantState::initial(workspace)).await
@@ -18,8 +18,8 @@ pub(crate) async fn is_suspended(host: &Host, workspace: RoomId) -> Result<bool,
     Ok(state_of(host, workspace).await?.suspended || host.records().get(RoomTombstone::key_of(workspace)).await?.is_some())
 }
 
-pub(crate) fn suspension_error() -> Error {
-    Error::new(ErrorCode::Forbidden, Reason::SUSPENDED_MESSAGE)
+pub(crate) fn suspension_error() -> RequestError {
+    Reason::Suspended.into()
 }
 
 impl Tenants {

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use schema::error::RequestError;
 use schema::record::{ThreadFollowersRow, ThreadMarker};
 use schema::timing::Backoff;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::time::{Instant, sleep};
 
 use super::{Threads, list, markers, rows};
+use crate::Host;
 use crate::platform::current;
-use crate::{Error, Host};
 
 const FOLLOWERS_MAX: usize = 10_000;
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,22 +41,22 @@ pub(super) fn add_follower(row: &mut ThreadFollowersRow, user: UserId, as_of: u6
 
 impl Threads {
     /// The room's head. Errors: `NotFound` if the user may not read the room, or it has no event `root`.
-    async fn head_for(&self, user: UserId, room: RoomId, root: u64) -> Result<u64, Error> {
+    async fn head_for(&self, user: UserId, room: RoomId, root: u64) -> Result<u64, RequestError> {
         let head = self.host.room_for(user, room).await?.view().await?.head;
         if (1..=head).contains(&root) { Ok(head) } else { Err(ErrorCode::NotFound.into()) }
     }
 
     /// Replies from before this call count as read.
-    pub async fn follow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), Error> {
+    pub async fn follow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), RequestError> {
         self.follow_from(user, room, root, None).await
     }
 
     /// Makes the replies after the seq `read` unread, and follows the thread, so that the user's list shows them.
-    pub async fn mark_unread(&self, user: UserId, room: RoomId, root: u64, read: u64) -> Result<(), Error> {
+    pub async fn mark_unread(&self, user: UserId, room: RoomId, root: u64, read: u64) -> Result<(), RequestError> {
         self.follow_from(user, room, root, Some(read)).await
     }
 
-    async fn follow_from(&self, user: UserId, room: RoomId, root: u64, read: Option<u64>) -> Result<(), Error> {
+    async fn follow_from(&self, user: UserId, room: RoomId, root: u64, read: Option<u64>) -> Result<(), RequestError> {
         let head = self.head_for(user, room, root).await?;
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
         if thread.posted == 0 && current::visible(&self.host, user, &[(room, root)]).await?.is_empty() {
@@ -63,7 +64,7 @@ impl Threads {
         }
         let row = rows::update(&self.host, rows::followers(room, root), |row| add_follower(row, user, u64::MAX)).await?;
         if !row.following.contains(&user) {
-            return Err(Error::new(ErrorCode::TooLong, format!("a thread can have at most {FOLLOWERS_MAX} followers")));
+            return Err(RequestError::new(ErrorCode::TooLong, format!("a thread can have at most {FOLLOWERS_MAX} followers")));
         }
         let marker = ThreadMarker { room, root, last: thread.last_seq.max(root), read: head };
         list::change(&self.host, user, |threads| {
@@ -78,7 +79,7 @@ impl Threads {
     }
 
     /// Only the user's own next reply, or `follow`, undoes this.
-    pub async fn unfollow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), Error> {
+    pub async fn unfollow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), RequestError> {
         let head = self.head_for(user, room, root).await?;
         rows::update(&self.host, rows::followers(room, root), |row| {
             row.following.retain(|other| *other != user);
@@ -93,14 +94,14 @@ impl Threads {
     }
 
     /// The marker only rises.
-    pub async fn mark_read(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), Error> {
+    pub async fn mark_read(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), RequestError> {
         let seq = seq.min(self.head_for(user, room, root).await?);
         list::change(&self.host, user, |threads| markers::mark_read(threads, room, root, seq)).await?;
         self.host.signal_user(user, "threads", "");
         self.record_receipt(user, room, root, seq).await
     }
 
-    pub async fn mark_all_read(&self, user: UserId) -> Result<(), Error> {
+    pub async fn mark_all_read(&self, user: UserId) -> Result<(), RequestError> {
         list::change(&self.host, user, |threads| threads.iter_mut().for_each(|marker| marker.read = marker.read.max(marker.last))).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())

@@ -2,6 +2,7 @@
 
 use futures_util::future::try_join_all;
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::limits::HISTORY_BUCKET;
 use schema::record::{HistoryRow, Key, Record, ThreadMarker, ThreadReplyRow, ThreadRow};
 use schema::rest::{FollowedThread, FollowedThreads, ThreadPage, ThreadSummary};
@@ -10,7 +11,6 @@ use store::{Range, RecordsExt};
 
 use super::markers::is_followed;
 use super::{Threads, list, read_seq, rows};
-use crate::Error;
 use crate::platform::batches::in_batches;
 use crate::platform::current;
 
@@ -55,9 +55,12 @@ impl Threads {
     }
 
     /// The threads whose roots lie in `from..=to`.
-    pub async fn summaries(&self, user: UserId, room: RoomId, from: u64, to: u64) -> Result<Vec<ThreadSummary>, Error> {
+    pub async fn summaries(&self, user: UserId, room: RoomId, from: u64, to: u64) -> Result<Vec<ThreadSummary>, RequestError> {
         if to.checked_sub(from).is_none_or(|span| span >= HISTORY_BUCKET) {
-            return Err(Error::new(ErrorCode::BadRequest, format!("`to` must be between `from` and `from` + {}", HISTORY_BUCKET - 1)));
+            return Err(RequestError::new(
+                ErrorCode::BadRequest,
+                format!("`to` must be between `from` and `from` + {}", HISTORY_BUCKET - 1),
+            ));
         }
         self.host.authorize(user, room, Action::Read).await?;
         let threads: Vec<ThreadRow> = self.numbered(from, to, |root| ThreadRow::key_of(room, root)).await?;
@@ -65,7 +68,7 @@ impl Threads {
     }
 
     /// `cursor` is the number of the page's last reply, and `limit` at least 1.
-    pub async fn page(&self, user: UserId, room: RoomId, root: u64, cursor: Option<u64>, limit: u64) -> Result<ThreadPage, Error> {
+    pub async fn page(&self, user: UserId, room: RoomId, root: u64, cursor: Option<u64>, limit: u64) -> Result<ThreadPage, RequestError> {
         let permitted = self.host.room_for(user, room).await?;
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
         let last = cursor.map_or(thread.posted, |cursor| cursor.min(thread.posted));
@@ -82,7 +85,7 @@ impl Threads {
     }
 
     /// Starts at the entry `offset` of the user's list.
-    pub async fn followed(&self, user: UserId, only_unread: bool, offset: usize, limit: usize) -> Result<FollowedThreads, Error> {
+    pub async fn followed(&self, user: UserId, only_unread: bool, offset: usize, limit: usize) -> Result<FollowedThreads, RequestError> {
         let mut markers = list::load(&self.host, user).await?;
         markers.retain(is_followed);
         let mut threads = Vec::<FollowedThread>::new();
@@ -102,12 +105,12 @@ impl Threads {
     }
 
     /// Fills in each thread's `latest`.
-    pub async fn add_latest(&self, user: UserId, threads: &mut [FollowedThread]) -> Result<(), Error> {
+    pub async fn add_latest(&self, user: UserId, threads: &mut [FollowedThread]) -> Result<(), RequestError> {
         let reads: Vec<_> = threads.iter_mut().map(|thread| self.add_latest_to(user, thread)).collect();
         in_batches(THREADS_AT_ONCE, reads).await.map(drop)
     }
 
-    async fn add_latest_to(&self, user: UserId, thread: &mut FollowedThread) -> Result<(), Error> {
+    async fn add_latest_to(&self, user: UserId, thread: &mut FollowedThread) -> Result<(), RequestError> {
         let room = thread.room;
         let root = thread.summary.root;
         let posted = rows::load(&self.host, rows::thread(room, root)).await?.posted;
@@ -118,7 +121,7 @@ impl Threads {
     }
 
     /// `None` if nothing is left of the thread, or the user no longer follows it or may not read it.
-    async fn describe(&self, user: UserId, marker: ThreadMarker) -> Result<Option<FollowedThread>, Error> {
+    async fn describe(&self, user: UserId, marker: ThreadMarker) -> Result<Option<FollowedThread>, RequestError> {
         let ThreadMarker { room, root, read, .. } = marker;
         // A reply that races with an unfollow can put the thread back into the list.
         let is_following = rows::load(&self.host, rows::followers(room, root)).await?.following.contains(&user);

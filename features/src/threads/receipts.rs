@@ -4,6 +4,7 @@
 
 use futures_util::future::join_all;
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::record::{Record, ThreadReceiptRow};
 use schema::rest::ThreadReceipt;
@@ -13,10 +14,9 @@ use store::{Range, RecordsExt};
 
 use super::following::members_among;
 use super::{Threads, rows};
-use crate::Error;
 
 impl Threads {
-    pub(super) async fn record_receipt(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), Error> {
+    pub(super) async fn record_receipt(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), RequestError> {
         if self.host.is_concealed_in(user, room).await {
             return Ok(());
         }
@@ -39,7 +39,7 @@ impl Threads {
         root: u64,
         after: Option<UserId>,
         limit: usize,
-    ) -> Result<(Vec<ThreadReceipt>, Option<UserId>), Error> {
+    ) -> Result<(Vec<ThreadReceipt>, Option<UserId>), RequestError> {
         self.host.authorize(user, room, Action::Read).await?;
         let key = ThreadReceiptRow { room, root, user: after.unwrap_or_default(), seq: 0 }.key();
         let rows = self.host.records().list::<ThreadReceiptRow>(Range::all(key.clone(), limit).from(Range::one(key).to)).await?;

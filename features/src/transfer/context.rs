@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use futures_util::future::BoxFuture;
+use schema::error::RequestError;
 use schema::record::User;
 use schema::rest::PasswordResetCode;
 use schema::{ErrorCode, UserId};
 
-use crate::Error;
 use crate::files::Files;
 use crate::outbound::Outbound;
 use crate::platform::host::Host;
@@ -32,8 +32,8 @@ pub trait Accounts: Send + Sync {
     fn is_unclaimed(&self, id: UserId) -> BoxFuture<'_, anyhow::Result<bool>>;
 
     /// A code with which the author claims the placeholder. It replaces any earlier one.
-    fn claim_code(&self, _by: UserId, _id: UserId) -> BoxFuture<'_, Result<PasswordResetCode, Error>> {
-        Box::pin(async { Err(Error::new(ErrorCode::Forbidden, "these accounts cannot be claimed")) })
+    fn claim_code(&self, _by: UserId, _id: UserId) -> BoxFuture<'_, Result<PasswordResetCode, RequestError>> {
+        Box::pin(async { Err(RequestError::new(ErrorCode::Forbidden, "these accounts cannot be claimed")) })
     }
 
     /// Creates an account without a password, under a free username that resembles `name`.

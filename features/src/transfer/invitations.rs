@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join_all};
+use schema::error::RequestError;
 use schema::record::{ImportedAuthor, Record};
 use schema::rest::{AuthorInvitation, AuthorInvitations, InviteAuthors};
 use schema::{Cmid, ErrorCode, UserId};
@@ -13,7 +14,7 @@ use super::Transfers;
 use crate::notify::{ClaimDelivery, Notifier, StoredAuthor};
 use crate::personal::PersonalData;
 use crate::platform::rows;
-use crate::{Error, derive_cmid, now_ms};
+use crate::{derive_cmid, now_ms};
 
 /// Authors per request. A request waits for its e-mails.
 const PAGE_LINKS: usize = 100;
@@ -26,7 +27,7 @@ const DELIVERY_POLL: Duration = Duration::from_millis(250);
 
 impl Transfers {
     /// `by` is an administrator, or the system user for the operator. An e-mail that is still queued after a wait has an `error`.
-    pub async fn invite(&self, by: UserId, request: &InviteAuthors) -> Result<AuthorInvitations, Error> {
+    pub async fn invite(&self, by: UserId, request: &InviteAuthors) -> Result<AuthorInvitations, RequestError> {
         let deadline = Instant::now() + DELIVERY_WAIT;
         let limit = if request.send { self.notifier()?.mailer()?.bulk_allowance(PAGE_TIME).clamp(1, PAGE_MAILS) } else { PAGE_LINKS };
         let mut page = self.queue_page(by, request, limit).await?;
@@ -43,18 +44,18 @@ impl Transfers {
     }
 
     /// The state of each author's e-mail, in the same order. An author who has claimed the account counts as sent.
-    pub async fn deliveries(&self, users: &[UserId]) -> Result<Vec<ClaimDelivery>, Error> {
+    pub async fn deliveries(&self, users: &[UserId]) -> Result<Vec<ClaimDelivery>, RequestError> {
         let keys = users.iter().copied().map(ImportedAuthor::key_of).collect();
         let authors = rows::get_all::<StoredAuthor>(&self.context.host, keys).await?;
         Ok(authors.into_iter().map(|author| author.map(|author| author.extra).unwrap_or_default()).collect())
     }
 
     /// Like [`Self::invite`], without the wait. Each invitation without a `code` is queued.
-    pub async fn queue_invitations(&self, by: UserId, request: &InviteAuthors) -> Result<AuthorInvitations, Error> {
+    pub async fn queue_invitations(&self, by: UserId, request: &InviteAuthors) -> Result<AuthorInvitations, RequestError> {
         self.queue_page(by, request, if request.send { PAGE_MAILS } else { PAGE_LINKS }).await
     }
 
-    async fn queue_page(&self, by: UserId, request: &InviteAuthors, limit: usize) -> Result<AuthorInvitations, Error> {
+    async fn queue_page(&self, by: UserId, request: &InviteAuthors, limit: usize) -> Result<AuthorInvitations, RequestError> {
         let host = &self.context.host;
         if request.send {
             self.notifier()?.mailer()?;
@@ -67,7 +68,12 @@ impl Transfers {
         Ok(AuthorInvitations { invitations: try_join_all(invitations).await?.into_iter().flatten().collect(), next })
     }
 
-    async fn invite_author(&self, by: UserId, request: &InviteAuthors, stored: StoredAuthor) -> Result<Option<AuthorInvitation>, Error> {
+    async fn invite_author(
+        &self,
+        by: UserId,
+        request: &InviteAuthors,
+        stored: StoredAuthor,
+    ) -> Result<Option<AuthorInvitation>, RequestError> {
         let StoredAuthor { record: author, extra: delivery } = stored;
         let host = &self.context.host;
         let accounts = &self.context.accounts;
@@ -89,7 +95,7 @@ impl Transfers {
         if mailed != author.mailed {
             let error = (mailed.is_none() && delivery.queued).then(|| "a newer link replaced the e-mail".to_owned());
             let extra = ClaimDelivery { queued: mailed.is_some(), error };
-            let change = |stored: Option<StoredAuthor>| -> Result<StoredAuthor, Error> {
+            let change = |stored: Option<StoredAuthor>| -> Result<StoredAuthor, RequestError> {
                 let record = ImportedAuthor { mailed, ..stored.ok_or(ErrorCode::Unavailable)?.record };
                 Ok(StoredAuthor { record, extra: extra.clone() })
             };
@@ -114,12 +120,14 @@ impl Transfers {
         Ok(self.context.host.records().delete(author.key()).await?)
     }
 
-    async fn imported_author(&self, user: UserId) -> Result<Option<ImportedAuthor>, Error> {
+    async fn imported_author(&self, user: UserId) -> Result<Option<ImportedAuthor>, RequestError> {
         rows::get(&self.context.host, ImportedAuthor::key_of(user)).await
     }
 
-    fn notifier(&self) -> Result<&Notifier, Error> {
-        self.notifier.as_deref().ok_or_else(|| Error::new(ErrorCode::Forbidden, "only a running node sends e-mail; start one and retry"))
+    fn notifier(&self) -> Result<&Notifier, RequestError> {
+        self.notifier
+            .as_deref()
+            .ok_or_else(|| RequestError::new(ErrorCode::Forbidden, "only a running node sends e-mail; start one and retry"))
     }
 }
 
@@ -146,6 +154,6 @@ fn fingerprint(code: &str) -> Cmid {
     derive_cmid(&[code.trim().as_bytes()])
 }
 
-fn unavailable(error: anyhow::Error) -> Error {
-    Error::new(ErrorCode::Unavailable, error.to_string())
+fn unavailable(error: anyhow::Error) -> RequestError {
+    RequestError::new(ErrorCode::Unavailable, error.to_string())
 }

@@ -15,12 +15,12 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::rest::{BatchResult, RunningImport, RunningImports};
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 
-use crate::Error;
 use crate::notify::Notifier;
 pub use context::{Accounts, Context};
 pub use import::Input;
@@ -67,12 +67,12 @@ impl Transfers {
     }
 
     /// The imports of all nodes, oldest first.
-    pub async fn running(&self) -> Result<RunningImports, Error> {
+    pub async fn running(&self) -> Result<RunningImports, RequestError> {
         Ok(RunningImports { imports: running::list(&self.context.host).await? })
     }
 
     /// The import stops at its next heartbeat. Errors: `NotFound`.
-    pub async fn cancel(&self, id: uuid::Uuid) -> Result<RunningImport, Error> {
+    pub async fn cancel(&self, id: uuid::Uuid) -> Result<RunningImport, RequestError> {
         running::cancel(&self.context.host, &id.to_string()).await
     }
 
@@ -81,7 +81,7 @@ impl Transfers {
     }
 
     /// Outputs one JSON [`Report`] per line. The import continues if the output is dropped.
-    pub fn import(&self, input: Input, options: Options) -> Result<Output, Error> {
+    pub fn import(&self, input: Input, options: Options) -> Result<Output, RequestError> {
         let permit = self.admit(&self.imports)?;
         let context = self.context.clone();
         let (sender, output) = mpsc::channel(1);
@@ -96,7 +96,7 @@ impl Transfers {
 
     /// Appends the messages to their rooms, each room's in order, and returns one result for each. It continues if the future is dropped,
     /// so that what was stored is also marked as read. With `ordered`, a room stops at its first refused message.
-    pub async fn append(&self, messages: Vec<ImportedMessage>, ordered: bool, deadline: Instant) -> Result<Vec<BatchResult>, Error> {
+    pub async fn append(&self, messages: Vec<ImportedMessage>, ordered: bool, deadline: Instant) -> Result<Vec<BatchResult>, RequestError> {
         let context = self.context.clone();
         let open_targets = self.open_targets.clone();
         let task = crate::task::spawn(async move { import::batch::append(&context, &open_targets, messages, ordered, deadline).await });
@@ -104,7 +104,7 @@ impl Transfers {
     }
 
     /// Outputs a zip of the room, or of a workspace and its channels, limited to what `reader` may read.
-    pub async fn export(&self, room: RoomId, reader: Option<UserId>) -> Result<Output, Error> {
+    pub async fn export(&self, room: RoomId, reader: Option<UserId>) -> Result<Output, RequestError> {
         let rooms = export::rooms(&self.context.host, room, reader).await?;
         if let Err(error) = self.context.files.require_storage().await {
             for room in &rooms {
@@ -126,18 +126,21 @@ impl Transfers {
         Ok(output)
     }
 
-    fn admit_reader(&self, reader: Option<UserId>) -> Result<Arc<Option<UserId>>, Error> {
+    fn admit_reader(&self, reader: Option<UserId>) -> Result<Arc<Option<UserId>>, RequestError> {
         let mut readers = self.readers.lock();
         readers.retain(|other| other.strong_count() > 0);
         if readers.iter().filter_map(Weak::upgrade).filter(|other| **other == reader).count() >= EXPORTS_PER_USER_MAX {
-            return Err(Error::new(ErrorCode::Busy, "your other exports are still running; retry later"));
+            return Err(RequestError::new(ErrorCode::Busy, "your other exports are still running; retry later"));
         }
         let entry = Arc::new(reader);
         readers.push(Arc::downgrade(&entry));
         Ok(entry)
     }
 
-    fn admit(&self, running: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Error> {
-        running.clone().try_acquire_owned().map_err(|_| Error::new(ErrorCode::Busy, "other imports or exports are running; retry later"))
+    fn admit(&self, running: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, RequestError> {
+        running
+            .clone()
+            .try_acquire_owned()
+            .map_err(|_| RequestError::new(ErrorCode::Busy, "other imports or exports are running; retry later"))
     }
 }

@@ -3,18 +3,25 @@
 use std::sync::Arc;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::record::FileRecord;
 use schema::{ErrorCode, FileId, RoomId};
 
 use super::{Viewer, Viewers, current_second};
-use crate::Error;
 use crate::files::{Content, Variant};
 
 impl Viewers {
     /// A viewer cannot know which variants a file has, so the original stands in where a browser can use it instead.
     ///
     /// Errors: `NotFound`, also unless the room shows its attachments to this viewer; `Forbidden` if the viewer is banned.
-    pub async fn attachment(&self, viewer: Viewer, room: RoomId, seq: u64, file: FileId, variant: Variant) -> Result<Content, Error> {
+    pub async fn attachment(
+        &self,
+        viewer: Viewer,
+        room: RoomId,
+        seq: u64,
+        file: FileId,
+        variant: Variant,
+    ) -> Result<Content, RequestError> {
         let open = self.open_room(room).await?;
         if !open.shows_attachments {
             return Err(ErrorCode::NotFound.into());
@@ -31,7 +38,7 @@ impl Viewers {
         Content::of(FileRecord::clone(&record), variant)
     }
 
-    async fn read_attachment(&self, room: RoomId, seq: u64, file: FileId) -> Result<Option<Arc<FileRecord>>, Error> {
+    async fn read_attachment(&self, room: RoomId, seq: u64, file: FileId) -> Result<Option<Arc<FileRecord>>, RequestError> {
         let (messages, _) = self.host.messages_at_unchecked(room, &[seq]).await?;
         let Some(message) = messages.first() else { return Ok(None) };
         Ok(self.files.uploaded_for(message, file).await?.map(Arc::new))

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::rest::FloatingReactions;
 use schema::viewer::FLOATING_REACTIONS;
 use schema::{ErrorCode, RoomId, UserId};
@@ -18,7 +19,7 @@ use super::{Viewer, Viewers};
 use crate::moderation::Moderation;
 use crate::platform::cache::Expiring;
 use crate::platform::host::canonical_emoji;
-use crate::{Caller, Error, RoomService};
+use crate::{Caller, RoomService};
 
 const TICK: Duration = Duration::from_millis(500);
 /// In one request or frame.
@@ -48,13 +49,13 @@ impl ReactionRelay {
     }
 
     /// Sends a backend's reactions. The caller must check that the room exists.
-    pub async fn send(&self, room: RoomId, reactions: &FloatingReactions) -> Result<(), Error> {
+    pub async fn send(&self, room: RoomId, reactions: &FloatingReactions) -> Result<(), RequestError> {
         self.viewers.host.rpc::<Self>(UserId::SYSTEM, room, reactions).await
     }
 
-    async fn admit(&self, user: UserId, room: RoomId, counts: &Counts) -> Result<(), Error> {
+    async fn admit(&self, user: UserId, room: RoomId, counts: &Counts) -> Result<(), RequestError> {
         if self.recent_senders.get(&(room, user)).is_some() {
-            return Err(Error::new(ErrorCode::RateLimited, "send floating reactions at most twice a second"));
+            return Err(RequestError::new(ErrorCode::RateLimited, "send floating reactions at most twice a second"));
         }
         self.recent_senders.insert((room, user), (), Instant::now());
         // Viewers come first, because that decision needs no read.
@@ -64,13 +65,13 @@ impl ReactionRelay {
         }
         for emoji in counts.keys() {
             if !self.moderation.allows_text(user, room, emoji).await? {
-                return Err(Error::new(ErrorCode::Forbidden, "a moderation rule does not allow this reaction"));
+                return Err(RequestError::new(ErrorCode::Forbidden, "a moderation rule does not allow this reaction"));
             }
         }
         Ok(())
     }
 
-    async fn permit_viewer(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+    async fn permit_viewer(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         let open = self.viewers.open_room(room).await?;
         self.viewers.permit(Viewer { user: Some(user), has_token: false }, room, &open, Action::React).await
     }
@@ -99,7 +100,7 @@ impl RoomService for ReactionRelay {
     type Request = FloatingReactions;
     type Response = ();
 
-    async fn handle(self: Arc<Self>, caller: Caller, request: FloatingReactions) -> Result<(), Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, request: FloatingReactions) -> Result<(), RequestError> {
         let is_backend = caller.user == UserId::SYSTEM;
         let counts = validate(&request, if is_backend { BACKEND_TOTAL_MAX } else { USER_TOTAL_MAX })?;
         if !is_backend {
@@ -111,8 +112,8 @@ impl RoomService for ReactionRelay {
 }
 
 /// Merges the spellings of each emoji.
-fn validate(request: &FloatingReactions, total_max: u64) -> Result<Counts, Error> {
-    let invalid = |problem: String| Error::new(ErrorCode::BadRequest, format!("field `counts`: {problem}"));
+fn validate(request: &FloatingReactions, total_max: u64) -> Result<Counts, RequestError> {
+    let invalid = |problem: String| RequestError::new(ErrorCode::BadRequest, format!("field `counts`: {problem}"));
     if !(1..=KINDS_MAX).contains(&request.counts.len()) {
         return Err(invalid(format!("must have 1 to {KINDS_MAX} emoji")));
     }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::record::FileRecord;
 use schema::{ErrorCode, FileId, IntegrationId, RoomId, UserId};
 use store::memory::{Bounds, Cache};
@@ -21,7 +22,7 @@ use crate::files::Files;
 use crate::platform::host::View;
 use crate::server_api::ApiKeys;
 use crate::tenants::Tenants;
-use crate::{Caller, Error, Host, RoomService, now_ms};
+use crate::{Caller, Host, RoomService, now_ms};
 
 /// Estimates a cached room or file record, with its name.
 const ENTRY_BYTES: usize = 1_024;
@@ -70,26 +71,26 @@ impl Viewers {
     }
 
     /// Errors: `NotFound` unless the room's current policy admits the viewer; `Forbidden` if they are banned.
-    pub async fn admit(&self, viewer: Viewer, room: RoomId) -> Result<(), Error> {
+    pub async fn admit(&self, viewer: Viewer, room: RoomId) -> Result<(), RequestError> {
         let open = self.read_open_room(room).await?.ok_or(ErrorCode::NotFound)?;
         self.permit(viewer, room, &open, Action::View).await
     }
 
     /// Checks the API key that issued a viewer token. Errors: `Unauthenticated`.
-    pub async fn check_issuer(&self, issuer: Option<IntegrationId>) -> Result<(), Error> {
+    pub async fn check_issuer(&self, issuer: Option<IntegrationId>) -> Result<(), RequestError> {
         let Some(key) = issuer else { return Ok(()) };
         if self.keys.is_active(key).await? {
             return Ok(());
         }
-        Err(Error::new(ErrorCode::Unauthenticated, "the API key that issued the viewer token was revoked"))
+        Err(RequestError::new(ErrorCode::Unauthenticated, "the API key that issued the viewer token was revoked"))
     }
 
     /// The room's viewers on all nodes.
-    pub async fn count(&self, room: RoomId) -> Result<u32, Error> {
+    pub async fn count(&self, room: RoomId) -> Result<u32, RequestError> {
         self.host.rpc::<Self>(UserId::SYSTEM, room, &()).await
     }
 
-    async fn permit(&self, viewer: Viewer, room: RoomId, open: &OpenRoom, action: Action) -> Result<(), Error> {
+    async fn permit(&self, viewer: Viewer, room: RoomId, open: &OpenRoom, action: Action) -> Result<(), RequestError> {
         if open.access.viewers < ViewerPolicy::required(viewer.has_token, viewer.user.is_some()) {
             return Err(ErrorCode::NotFound.into());
         }
@@ -101,13 +102,13 @@ impl Viewers {
     }
 
     /// The result can be a second old. Errors: `NotFound` if the room is closed or missing.
-    async fn open_room(&self, room: RoomId) -> Result<Arc<OpenRoom>, Error> {
+    async fn open_room(&self, room: RoomId) -> Result<Arc<OpenRoom>, RequestError> {
         let key = (room, current_second());
         let open = self.rooms.get_or_insert_async(&key, Box::pin(self.read_open_room(room))).await?;
         open.ok_or_else(|| ErrorCode::NotFound.into())
     }
 
-    async fn read_open_room(&self, room: RoomId) -> Result<Option<Arc<OpenRoom>>, Error> {
+    async fn read_open_room(&self, room: RoomId) -> Result<Option<Arc<OpenRoom>>, RequestError> {
         let (access, settings) = self.host.access_settings(room).await?;
         if !access.is_open() {
             return Ok(None);
@@ -123,7 +124,7 @@ impl RoomService for Viewers {
     type Request = ();
     type Response = u32;
 
-    async fn handle(self: Arc<Self>, caller: Caller, (): ()) -> Result<u32, Error> {
+    async fn handle(self: Arc<Self>, caller: Caller, (): ()) -> Result<u32, RequestError> {
         if caller.from_client {
             return Err(ErrorCode::NotFound.into());
         }

@@ -5,9 +5,9 @@ use std::time::Duration;
 use metrics::counter;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Custom;
+use schema::error::{Reason, RequestError};
 use schema::event::Message;
 use schema::record::BeforeSendRecord;
-use schema::refusal::Reason;
 use schema::rest::{BeforeSendHook, HookFailurePolicy, SetBeforeSendHook, SigningSecret};
 use schema::{ErrorCode, UserId, limits};
 use serde::Deserialize;
@@ -15,11 +15,11 @@ use serde_json::json;
 
 use crate::integrations::endpoint::{self, Endpoint, Failure};
 use crate::integrations::{Registry, secret, validate};
+use crate::now_ms;
 use crate::outbound::Outbound;
 use crate::platform::forward::{self, Reference};
 use crate::platform::rows;
 use crate::server_api::AppData;
-use crate::{Error, now_ms};
 
 const TIMEOUT_DEFAULT_MS: u32 = 1_000;
 
@@ -33,7 +33,7 @@ pub struct BeforeSend {
 pub enum Verdict {
     Allow,
     Rewrite(RoomCommand),
-    Reject(Error),
+    Reject(RequestError),
 }
 
 #[derive(Deserialize)]
@@ -49,7 +49,7 @@ impl BeforeSend {
         Self { registry, outbound, data }
     }
 
-    pub async fn set(&self, request: SetBeforeSendHook) -> Result<SigningSecret, Error> {
+    pub async fn set(&self, request: SetBeforeSendHook) -> Result<SigningSecret, RequestError> {
         let timeout_ms = request.timeout_ms.unwrap_or(TIMEOUT_DEFAULT_MS);
         validate::require((50..=5_000).contains(&timeout_ms), "field `timeout_ms`: must be between 50 and 5000")?;
         self.outbound.check(&request.url).await?;
@@ -62,7 +62,7 @@ impl BeforeSend {
         Ok(SigningSecret { secret: record.secret })
     }
 
-    pub async fn delete(&self) -> Result<(), Error> {
+    pub async fn delete(&self) -> Result<(), RequestError> {
         self.registry.host.records().delete(BeforeSendRecord::key_of()).await?;
         self.registry.publish().await
     }
@@ -100,14 +100,14 @@ impl BeforeSend {
         order: RequestHeader,
         message: &Message,
         reference: Reference,
-    ) -> Result<(), Error> {
+    ) -> Result<(), RequestError> {
         let original = forward::require(&self.registry.host, user, reference).await?;
         let shown = Message { text: original.text.clone(), ..message.clone() };
         match self.call_hook(record, user, order, shown, None).await {
             Verdict::Reject(error) => Err(error),
             Verdict::Rewrite(command) if command.text() != Some(original.text.as_str()) => {
                 let detail = format!("{}: the forwarded text is not allowed here", Reason::HookRejected.message());
-                Err(Error::new(ErrorCode::Forbidden, detail))
+                Err(RequestError::forbidden(Reason::HookRejected, detail))
             }
             Verdict::Allow | Verdict::Rewrite(_) => Ok(()),
         }
@@ -129,7 +129,7 @@ impl BeforeSend {
                 .increment(1);
             match record.hook.on_failure {
                 HookFailurePolicy::Allow => Verdict::Allow,
-                HookFailurePolicy::Block => Verdict::Reject(Error::new(ErrorCode::Unavailable, "the before-send hook is unavailable; retry later")),
+                HookFailurePolicy::Block => Verdict::Reject(RequestError::new(ErrorCode::Unavailable, "the before-send hook is unavailable; retry later")),
             }
         })
     }
@@ -142,9 +142,9 @@ impl BeforeSend {
         message: &Message,
         target: Option<u64>,
     ) -> Result<Response, Failure> {
-        let external_id = self.data.external_id(order.room).await.map_err(|error| Failure::new(error.detail))?;
+        let external_id = self.data.external_id(order.room).await.map_err(|error| Failure::new(error.message))?;
         let mut data = json!({ "room": order.room, "room_external_id": external_id, "user": user, "message": message, "target": target });
-        self.registry.external_ids.complete(&mut data, user, order.room).await.map_err(|error| Failure::new(error.detail))?;
+        self.registry.external_ids.complete(&mut data, user, order.room).await.map_err(|error| Failure::new(error.message))?;
         let timeout = Duration::from_millis(record.hook.timeout_ms.into());
         let hook = Endpoint { url: &record.hook.url, secret: &record.secret, previous_secret: None, timeout };
         // Not the cmid: a client chooses that, and could reuse the id of an approved message with an endpoint that caches its answers.
@@ -176,7 +176,7 @@ fn verdict(response: Response, message: Message, target: Option<u64>) -> Result<
             let reason = reason.filter(|reason| !reason.trim().is_empty());
             let mut reason = reason.unwrap_or_else(|| Reason::HookRejected.message().to_owned());
             reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES_MAX));
-            Ok(Verdict::Reject(Error::new(ErrorCode::Forbidden, reason)))
+            Ok(Verdict::Reject(RequestError::forbidden(Reason::HookRejected, reason)))
         }
         Response::Rewrite { text: None, custom: None } => Err(Failure::new("a rewrite needs `text` or `custom`")),
         Response::Rewrite { text, custom } => {

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use metrics::{Counter, counter};
+use schema::error::RequestError;
 use schema::record::{DeadLetterList, FullWebhookRecord, Record, WebhookRecord};
 use schema::rest::{DeadLetter, DeadLetterPolicy, WebhookEventType, WebhookStatus};
 use schema::wire::{from_msgpack, to_msgpack};
@@ -14,8 +15,8 @@ use super::delivery::Report;
 use crate::integrations::endpoint::Failure;
 use crate::integrations::validate;
 use crate::jobs::{Handler, Job};
+use crate::now_ms;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 /// While the list is full, refused events keep their rooms waiting, so that none is lost.
 const LETTERS_MAX: usize = 1_000;
@@ -40,7 +41,7 @@ pub fn added() -> Counter {
 }
 
 impl Webhooks {
-    pub async fn set_dead_letter_policy(&self, id: IntegrationId, policy: DeadLetterPolicy) -> Result<(), Error> {
+    pub async fn set_dead_letter_policy(&self, id: IntegrationId, policy: DeadLetterPolicy) -> Result<(), RequestError> {
         let is_valid = policy.after_attempts.is_none_or(|attempts| (1..=10_000).contains(&attempts));
         validate::require(is_valid, "field `after_attempts`: must be between 1 and 10000")?;
         rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
@@ -53,7 +54,7 @@ impl Webhooks {
     }
 
     /// The status of each webhook. `backlog` gives a feed consumer's failing rooms and its lag in milliseconds.
-    pub async fn statuses(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<Vec<WebhookStatus>, Error> {
+    pub async fn statuses(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<Vec<WebhookStatus>, RequestError> {
         let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
         let keys = stored.iter().map(|stored| DeadLetterList::empty(stored.record.webhook.id).key()).collect();
         let lists = rows::get_all::<DeadLetterList>(&self.registry.host, keys).await?;
@@ -66,18 +67,18 @@ impl Webhooks {
         Ok(statuses.collect())
     }
 
-    pub async fn dead_letters(&self, id: IntegrationId) -> Result<Vec<DeadLetter>, Error> {
+    pub async fn dead_letters(&self, id: IntegrationId) -> Result<Vec<DeadLetter>, RequestError> {
         self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
         Ok(rows::load(&self.registry.host, DeadLetterList::empty(id)).await?.letters)
     }
 
-    pub async fn discard_dead_letters(&self, id: IntegrationId) -> Result<(), Error> {
+    pub async fn discard_dead_letters(&self, id: IntegrationId) -> Result<(), RequestError> {
         self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
         rows::edit(&self.registry.host, DeadLetterList::empty(id), |list| list.letters.clear()).await?;
         Ok(())
     }
 
-    pub async fn replay_dead_letters(&self, id: IntegrationId) -> Result<(), Error> {
+    pub async fn replay_dead_letters(&self, id: IntegrationId) -> Result<(), RequestError> {
         let stored = self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
         validate::require(!stored.record.webhook.paused, "the webhook is paused; resume it first")?;
         if let Some(last) = self.dead_letters(id).await?.last() {
@@ -87,14 +88,20 @@ impl Webhooks {
     }
 
     /// Returns false if the list is full.
-    pub(super) async fn add_dead_letter(&self, id: IntegrationId, event: &Event, target: Option<u64>, status: u16) -> Result<bool, Error> {
+    pub(super) async fn add_dead_letter(
+        &self,
+        id: IntegrationId,
+        event: &Event,
+        target: Option<u64>,
+        status: u16,
+    ) -> Result<bool, RequestError> {
         let room = event.room;
         let seq = event.seq;
         let event = WebhookEventType::of(&event.body);
         let add = |list: &mut DeadLetterList| {
             let is_listed = list.letters.iter().any(|letter| (letter.room, letter.seq, letter.target) == (room, seq, target));
             if is_listed || list.letters.len() >= LETTERS_MAX {
-                return Ok::<_, Error>(is_listed);
+                return Ok::<_, RequestError>(is_listed);
             }
             let at = now_ms().max(list.letters.last().map_or(0, |last| last.at + 1));
             list.letters.push(DeadLetter { room, seq, target, event, status, at });

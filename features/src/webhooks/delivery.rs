@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use schema::error::RequestError;
 use schema::record::WebhookTarget;
 use schema::record::{FullWebhookRecord, Restored, WebhookRecord};
 use schema::rest::{UpdateWebhook, WebhookDelivery, WebhookEventType};
@@ -16,9 +17,9 @@ use super::Webhooks;
 use super::batch::Batch;
 use crate::integrations::ExternalId;
 use crate::integrations::endpoint::{self, Endpoint, Failure, Payload};
+use crate::now_ms;
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 const GONE: u16 = 410;
@@ -112,14 +113,14 @@ impl Webhooks {
     pub(super) async fn deliver(&self, stored: &FullWebhookRecord, reports: &[Report<'_>], replay: bool) -> Outcome {
         let Request { id, body, count } = match self.request(reports, stored.extra.batch, replay).await {
             Ok(request) => request,
-            Err(error) => return Outcome { count: 0, result: Err(Failure::new(error.detail)) },
+            Err(error) => return Outcome { count: 0, result: Err(Failure::new(error.message)) },
         };
         let first = reports[0].event;
         let attempt = Attempt { id, kind: WebhookEventType::of(&first.body), room: first.room, seq: first.seq, replay };
         Outcome { count, result: self.send(&stored.record, attempt, body).await }
     }
 
-    async fn request(&self, reports: &[Report<'_>], is_batch: bool, replay: bool) -> Result<Request, Error> {
+    async fn request(&self, reports: &[Report<'_>], is_batch: bool, replay: bool) -> Result<Request, RequestError> {
         let first = reports[0].event;
         let room_external_id = self.data.external_id(first.room).await?;
         let room_tenant = self.registry.external_ids.room_tenant(first.room).await?;
@@ -140,14 +141,14 @@ impl Webhooks {
     }
 
     /// A restore rewinds the rooms' seqs, so the id of any later event includes its time.
-    async fn webhook_id(&self, event: &Event, part: Option<u64>) -> Result<String, Error> {
+    async fn webhook_id(&self, event: &Event, part: Option<u64>) -> Result<String, RequestError> {
         let restored = self.restored.get_or_try_init(|| rows::get::<Restored>(&self.registry.host, Restored::key_of())).await?;
         let time = restored.filter(|restored| event.at > restored.seqs_reused_after).map(|_| format!("_t{}", event.at));
         let target = part.map(|target| format!("_{target}"));
         Ok(format!("evt_{}_{}{}{}", event.room, event.seq, target.unwrap_or_default(), time.unwrap_or_default()))
     }
 
-    async fn describe<'a>(&self, report: Report<'a>, room_ids: RoomIds, replay: bool) -> Result<Data<'a>, Error> {
+    async fn describe<'a>(&self, report: Report<'a>, room_ids: RoomIds, replay: bool) -> Result<Data<'a>, RequestError> {
         let event = match report.part {
             Some(target) => Cow::Owned(Event { body: EventBody::Delete { target, reason: Some("expired".to_owned()) }, ..*report.event }),
             None => Cow::Borrowed(report.event),

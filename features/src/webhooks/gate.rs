@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::client::RoomCommand;
-use schema::refusal::{Reason, RequestError};
+use schema::error::{Reason, RequestError};
 use schema::rest::Committed;
 use schema::{ErrorCode, EventBody, RoomId, UserId};
 use store::locks::NodeMutex;
@@ -109,7 +109,7 @@ impl Gate {
         let (header, command, rejected) = match self.hook.review(user, header, &command).await {
             Verdict::Allow => (header, command, None),
             Verdict::Rewrite(rewritten) => (header, rewritten, None),
-            Verdict::Reject(error) => (header.as_duplicate_check(), command, Some(rejection(error.code, error.detail))),
+            Verdict::Reject(error) => (header.as_duplicate_check(), command, Some(rejection(error.code, error.message))),
         };
         if let Some(predecessor) = position.predecessor.take() {
             let _ = predecessor.await;

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::IntegrationId;
+use schema::error::RequestError;
 use schema::record::{Key, WebhookLogShard};
 use schema::rest::WebhookDelivery;
 
+use crate::Host;
 use crate::integrations::Registry;
 use crate::platform::rows;
-use crate::{Error, Host};
 
 /// Successes and failures are counted apart, so that a busy webhook's failures stay visible.
 const RETAINED_PER_OUTCOME: usize = 100;
@@ -61,7 +62,7 @@ pub fn keys(webhook: IntegrationId) -> Vec<Key> {
     (0..SHARDS).map(Some).chain([None]).map(|shard| WebhookLogShard::key_of(webhook, shard)).collect()
 }
 
-pub async fn read(host: &Host, webhook: IntegrationId) -> Result<Vec<WebhookDelivery>, Error> {
+pub async fn read(host: &Host, webhook: IntegrationId) -> Result<Vec<WebhookDelivery>, RequestError> {
     let shards = rows::get_all::<WebhookLogShard>(host, keys(webhook)).await?;
     let mut deliveries: Vec<_> = shards.into_iter().flatten().flat_map(|shard| shard.deliveries).collect();
     keep_latest(&mut deliveries);

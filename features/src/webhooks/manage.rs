@@ -1,5 +1,6 @@
 //! Creates, changes and deletes webhooks.
 
+use schema::error::RequestError;
 use schema::record::{BeforeSendRecord, FullWebhookRecord, WebhookExtra, WebhookRecord, WebhookTarget};
 use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
 use schema::{ErrorCode, IntegrationId};
@@ -8,8 +9,8 @@ use uuid::Uuid;
 
 use super::{Webhooks, coverage, log};
 use crate::integrations::{secret, validate};
+use crate::now_ms;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 const WEBHOOKS_MAX: usize = 64;
 const ROTATION_OVERLAP_MS: u64 = 24 * 3600 * 1000;
@@ -21,14 +22,14 @@ fn describe(stored: FullWebhookRecord) -> Webhook {
 
 impl Webhooks {
     /// `backlog` is as in [`Self::statuses`].
-    pub async fn list(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<rest::Webhooks, Error> {
+    pub async fn list(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<rest::Webhooks, RequestError> {
         let status = self.statuses(backlog).await?;
         let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
         let before_send = rows::get::<BeforeSendRecord>(&self.registry.host, BeforeSendRecord::key_of()).await?.map(|record| record.hook);
         Ok(rest::Webhooks { webhooks: stored.into_iter().map(describe).collect(), before_send, status })
     }
 
-    pub async fn create(&self, request: CreateWebhook) -> Result<CreatedWebhook, Error> {
+    pub async fn create(&self, request: CreateWebhook) -> Result<CreatedWebhook, RequestError> {
         let CreateWebhook { url, events, rooms, batch } = request;
         self.outbound.check(&url).await?;
         validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
@@ -42,7 +43,7 @@ impl Webhooks {
         Ok(CreatedWebhook { webhook: describe(stored), secret })
     }
 
-    pub async fn update(&self, id: IntegrationId, request: UpdateWebhook) -> Result<Webhook, Error> {
+    pub async fn update(&self, id: IntegrationId, request: UpdateWebhook) -> Result<Webhook, RequestError> {
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;
         }
@@ -69,7 +70,7 @@ impl Webhooks {
         Ok(describe(stored))
     }
 
-    pub async fn rotate_secret(&self, id: IntegrationId) -> Result<SigningSecret, Error> {
+    pub async fn rotate_secret(&self, id: IntegrationId) -> Result<SigningSecret, RequestError> {
         let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
             let old = std::mem::replace(&mut stored.record.secret, secret::signing()?);
@@ -81,21 +82,21 @@ impl Webhooks {
         Ok(SigningSecret { secret: stored.record.secret })
     }
 
-    pub async fn delete(&self, id: IntegrationId) -> Result<(), Error> {
+    pub async fn delete(&self, id: IntegrationId) -> Result<(), RequestError> {
         rows::delete(&self.registry.host, WebhookRecord::key_of(&id)).await?;
         self.registry.publish().await
     }
 
-    pub async fn deliveries(&self, id: IntegrationId) -> Result<Vec<WebhookDelivery>, Error> {
+    pub async fn deliveries(&self, id: IntegrationId) -> Result<Vec<WebhookDelivery>, RequestError> {
         self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
         log::read(&self.registry.host, id).await
     }
 
-    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<FullWebhookRecord>, Error> {
+    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<FullWebhookRecord>, RequestError> {
         rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
     }
 
-    fn check_filters(&self, webhook: &WebhookTarget) -> Result<(), Error> {
+    fn check_filters(&self, webhook: &WebhookTarget) -> Result<(), RequestError> {
         validate::require(webhook.events.len() <= 32, "field `events`: must have at most 32 items")?;
         validate::require(webhook.rooms.len() <= 200, "field `rooms`: must have at most 200 items")
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use schema::error::RequestError;
 use schema::record::FullWebhookRecord;
 use schema::rest::ReplayWebhook;
 use schema::wire::{from_msgpack, to_msgpack};
@@ -13,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use super::Webhooks;
 use super::dead_letters::refusal;
 use super::delivery::{Outcome, matches_filters};
-use crate::Error;
 use crate::integrations::validate;
 use crate::jobs::{Handler, Job};
 
@@ -40,12 +40,13 @@ impl Replay {
 }
 
 impl Webhooks {
-    pub async fn replay(&self, id: IntegrationId, request: ReplayWebhook) -> Result<(), Error> {
+    pub async fn replay(&self, id: IntegrationId, request: ReplayWebhook) -> Result<(), RequestError> {
         let ReplayWebhook { room, from, to } = request;
         let webhook = self.stored(id).await?.ok_or(ErrorCode::NotFound)?.record.webhook;
         validate::require(!webhook.paused, "the webhook is paused; resume it first")?;
         validate::require(webhook.rooms.is_empty() || webhook.rooms.contains(&room), "field `room`: not among the webhook's rooms")?;
-        let head = self.registry.host.room(room).await?.ok_or_else(|| Error::new(ErrorCode::NotFound, "field `room`: no such room"))?.head;
+        let head =
+            self.registry.host.room(room).await?.ok_or_else(|| RequestError::new(ErrorCode::NotFound, "field `room`: no such room"))?.head;
         let from = from.max(1);
         let to = to.unwrap_or(head).min(head);
         validate::require(from <= to, format!("field `from`: must not exceed {to}, the last seq to send"))?;

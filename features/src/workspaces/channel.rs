@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::{Cmid, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
 
 use uuid::Uuid;
 
-use crate::{Host, Rejected};
+use crate::Host;
 
 /// Members that are looked up and removed together.
 const PAGE: usize = 64;
@@ -120,7 +121,7 @@ impl Reconciler<'_> {
         Ok(users.iter().zip(roles).filter(|(_, role)| role.is_some() == are_members).map(|(user, _)| *user).collect())
     }
 
-    async fn remove(&self, users: &[UserId]) -> Result<usize, Rejected> {
+    async fn remove(&self, users: &[UserId]) -> Result<usize, RequestError> {
         let kicks: Vec<_> = users.iter().map(|user| self.submit(RoomCommand::Kick { user: *user })).collect();
         join_all(kicks).await.into_iter().map(|outcome| outcome.map(usize::from)).sum()
     }
@@ -143,7 +144,7 @@ impl Reconciler<'_> {
         Ok(request.is_some_and(|(author, cmid)| author == UserId::SYSTEM && !cmid.as_bytes().starts_with(DELIBERATE)))
     }
 
-    async fn submit(&self, command: RoomCommand) -> Result<bool, Rejected> {
+    async fn submit(&self, command: RoomCommand) -> Result<bool, RequestError> {
         self.host.submit_if_present(self.channel, command).await
     }
 }

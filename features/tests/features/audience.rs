@@ -8,11 +8,12 @@ use features::moderation::{Moderation, SERVER};
 use features::server_api::{ApiKeys, AppData, ServerRooms};
 use features::tenants::{self, Tenants, room_id_in};
 use features::viewers::{ReactionRelay, Viewer, Viewers};
-use features::{Caller, Error, Host, RoomService};
+use features::{Caller, Host, RoomService};
 use futures_util::{StreamExt, stream};
 use schema::access::{RoomAccess, ViewerPolicy, ViewerSettings};
 use schema::client::RoomCommand;
 use schema::content::Attachment;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::record::TenancyKind;
 use schema::rest::{ApiScope, CreateApiKey, FloatingReactions, PutSanction, RoomAccessSettings, SanctionKind};
@@ -85,7 +86,7 @@ impl Stage {
     }
 }
 
-fn code(result: Result<(), Error>) -> Result<(), ErrorCode> {
+fn code(result: Result<(), RequestError>) -> Result<(), ErrorCode> {
     result.map_err(|error| error.code)
 }
 

@@ -156,7 +156,7 @@ async fn a_customer_is_a_guest_outside_their_channels() {
     let settings = RoomSettings { name: "staff".into(), workspace: Some(shop.workspace), public: true, ..RoomSettings::default() };
     let creation = RoomCommand::Create { kind: RoomKind::Channel, settings, members: Vec::new() };
     let channel = RoomId(Uuid::now_v7());
-    let refusal = async |command: RoomCommand| submit(host, customer, channel, command).await.unwrap_err().0.code;
+    let refusal = async |command: RoomCommand| submit(host, customer, channel, command).await.unwrap_err().code;
 
     assert_eq!(refusal(creation.clone()).await, ErrorCode::Forbidden);
     submit(host, shop.agent, channel, creation).await.unwrap();

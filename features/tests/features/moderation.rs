@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use features::audit::{Audit, Query};
 use features::moderation::{Moderation, SERVER};
-use features::{Host, Rejected, derive_cmid, now_ms};
+use features::{Host, derive_cmid, now_ms};
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::record::{BotRecord, RoomHead, RoomListEntry, RoomRow, User};
 use schema::rest::{AuditActor, CreateReport, ReportCategory, ReportOutcome, UpdateServerSettings};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
@@ -28,11 +29,11 @@ pub async fn user(host: &Host) -> UserId {
     user.id
 }
 
-pub async fn submit(host: &Host, user: UserId, room: RoomId, command: RoomCommand) -> Result<u64, Rejected> {
+pub async fn submit(host: &Host, user: UserId, room: RoomId, command: RoomCommand) -> Result<u64, RequestError> {
     Ok(host.submit(user, room, derive_cmid(&[Uuid::now_v7().as_bytes()]), command).await?.seq)
 }
 
-pub async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, Rejected> {
+pub async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, RequestError> {
     let (room, settings) = (RoomId(Uuid::now_v7()), RoomSettings { name: "Name".into(), ..RoomSettings::default() });
     submit(host, owner, room, RoomCommand::Create { kind, settings, members: members.to_vec() }).await.map(|_| room)
 }
@@ -48,16 +49,16 @@ fn other_users_cannot_fill_a_room_list() {
         let (sender, busy, full) = (user(host).await, user(host).await, user(host).await);
         fill_room_list(host, busy, 9_000).await;
         fill_room_list(host, full, 10_000).await;
-        assert!(create(host, sender, RoomKind::Workspace, &[busy]).await.unwrap_err().0.message.contains("too many rooms"));
+        assert!(create(host, sender, RoomKind::Workspace, &[busy]).await.unwrap_err().message.contains("too many rooms"));
         let room = create(host, sender, RoomKind::Group, &[]).await.unwrap();
-        assert_eq!(submit(host, sender, room, RoomCommand::Invite { user: busy }).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        assert_eq!(submit(host, sender, room, RoomCommand::Invite { user: busy }).await.unwrap_err().code, ErrorCode::Forbidden);
         submit(host, UserId::SYSTEM, room, RoomCommand::Invite { user: busy }).await.unwrap();
 
         let by_backend = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![busy] };
         submit(host, sender, RoomId(Uuid::new_v4()), by_backend).await.unwrap();
 
         create(host, busy, RoomKind::Group, &[sender]).await.unwrap();
-        assert!(create(host, full, RoomKind::Group, &[]).await.unwrap_err().0.message.contains("you are in too many rooms"));
+        assert!(create(host, full, RoomKind::Group, &[]).await.unwrap_err().message.contains("you are in too many rooms"));
     });
 }
 
@@ -88,7 +89,7 @@ async fn fill_with_direct_rooms(host: &Host, user: UserId, creator: UserId, coun
     host.records().put_many(writes).await.unwrap();
 }
 
-async fn open_direct(host: &Host, from: UserId, to: UserId) -> Result<u64, Rejected> {
+async fn open_direct(host: &Host, from: UserId, to: UserId) -> Result<u64, RequestError> {
     let create = RoomCommand::Create { kind: RoomKind::Direct, settings: RoomSettings::default(), members: vec![to] };
     submit(host, from, RoomId::direct(from, to), create).await
 }
@@ -117,10 +118,10 @@ fn active_direct_rooms_limit_their_creator_and_a_flood_does_not_silence_its_targ
         let target = user(host).await;
         let other = user(host).await;
         fill_with_direct_rooms(host, spammer, spammer, 10_000, 29).await;
-        assert!(open_direct(host, spammer, other).await.unwrap_err().0.message.contains("you are in too many rooms"));
+        assert!(open_direct(host, spammer, other).await.unwrap_err().message.contains("you are in too many rooms"));
 
         fill_with_direct_rooms(host, target, spammer, 35_000, 29).await;
-        assert!(open_direct(host, other, target).await.unwrap_err().0.message.contains("this user is in too many rooms"));
+        assert!(open_direct(host, other, target).await.unwrap_err().message.contains("this user is in too many rooms"));
         open_direct(host, target, other).await.unwrap();
         create(host, target, RoomKind::Group, &[other]).await.unwrap();
     });
@@ -143,7 +144,7 @@ fn one_stranger_cannot_use_up_a_users_requests() {
         for _ in 0..20 {
             create(host, spammer, RoomKind::Workspace, &[target]).await.unwrap();
         }
-        assert!(create(host, spammer, RoomKind::Group, &[target]).await.unwrap_err().0.message.contains("unanswered requests"));
+        assert!(create(host, spammer, RoomKind::Group, &[target]).await.unwrap_err().message.contains("unanswered requests"));
         let workspace = Some(moderation.blocks.requests(target).await.unwrap()[0].room);
         for number in 0..=100 {
             let settings = RoomSettings { name: "Name".into(), workspace, ..RoomSettings::default() };
@@ -218,7 +219,7 @@ fn a_sanction_takes_effect_without_reloading_the_others() {
         let timeout = schema::rest::PutSanction { kind: schema::rest::SanctionKind::Timeout, seconds: Some(600), reason: String::new() };
         let sanction = settings.impose(SERVER, Some(room), ben, ann, timeout).await.unwrap();
         counting.take();
-        assert_eq!(post(ben).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        assert_eq!(post(ben).await.unwrap_err().code, ErrorCode::Forbidden);
         post(ann).await.unwrap();
         assert!(!counting.take().reads.contains(&schema::record::Table::Moderation));
         settings.lift(SERVER, sanction).await.unwrap();

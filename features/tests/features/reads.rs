@@ -92,7 +92,7 @@ fn a_member_of_a_backends_room_needs_a_strangers_consent_but_the_backend_does_no
 
         submit(host, stranger, room, RoomCommand::Leave).await.unwrap();
         let refused = submit(host, first, room, RoomCommand::Invite { user: stranger }).await.unwrap_err();
-        assert!(refused.0.message.contains("cannot be added again"), "{refused}");
+        assert!(refused.message.contains("cannot be added again"), "{refused}");
     });
 }
 

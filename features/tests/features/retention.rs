@@ -51,7 +51,7 @@ impl Room {
     }
     /// The request claims to know no event, like a client that has been away.
     fn send(&self, cmid: Cmid, command: RoomCommand) -> Result<Committed, ErrorCode> {
-        self.run(self.host().submit(OWNER, self.id, cmid, command)).map_err(|rejected| rejected.0.code)
+        self.run(self.host().submit(OWNER, self.id, cmid, command)).map_err(|rejected| rejected.code)
     }
     fn send_new(&self, command: RoomCommand) -> Committed {
         self.send(Cmid(Uuid::now_v7()), command).unwrap()

@@ -1,13 +1,14 @@
 //! Room types: what they refuse, whom they belong to, what they cost, and their limits.
 
+use features::Host;
 use features::moderation::{Moderation, SERVER};
 use features::personal::RoomData;
 use features::server_api::{AppData, ServerRooms};
-use features::{Error, Host};
 use schema::access::RoomAccess;
 use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::content::{Attachment, Custom};
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::record::{RoomExtra, Table};
 use schema::rest::{RoomType, ServerRoom, UpdateRoom};
@@ -25,11 +26,11 @@ fn rooms(host: &Host) -> ServerRooms {
     ServerRooms::new(host.clone(), AppData::new(host.clone()))
 }
 
-async fn define(moderation: &Moderation, tenant: Option<RoomId>, name: &str, roles: Value) -> Result<RoomType, Error> {
+async fn define(moderation: &Moderation, tenant: Option<RoomId>, name: &str, roles: Value) -> Result<RoomType, RequestError> {
     moderation.room_types.put(tenant, name.to_owned(), serde_json::from_value(roles).unwrap()).await
 }
 
-async fn set_type(host: &Host, moderation: &Moderation, room: RoomId, name: &str) -> Result<ServerRoom, Error> {
+async fn set_type(host: &Host, moderation: &Moderation, room: RoomId, name: &str) -> Result<ServerRoom, RequestError> {
     let request = UpdateRoom { room_type: Some(name.to_owned()), ..UpdateRoom::default() };
     rooms(host).change(room, request, &moderation.room_types).await
 }
@@ -40,7 +41,7 @@ pub async fn limit(host: &Host, moderation: &Moderation, room: RoomId, roles: Va
     set_type(host, moderation, room, "limited").await.unwrap();
 }
 
-async fn ensure(host: &Host, tenant: Option<RoomId>, name: &str, member: UserId) -> Result<RoomId, Error> {
+async fn ensure(host: &Host, tenant: Option<RoomId>, name: &str, member: UserId) -> Result<RoomId, RequestError> {
     let request = json!({ "external_id": Uuid::now_v7().to_string(), "members": [member], "room_type": name });
     Ok(rooms(host).ensure(tenant, serde_json::from_value(request).unwrap()).await?.id)
 }
@@ -56,7 +57,7 @@ fn delete(target: u64) -> RoomCommand {
 /// `ok`, or the right that the room's type denies. Any other refusal fails the test.
 async fn attempt(host: &Host, user: UserId, room: RoomId, command: RoomCommand) -> String {
     let Err(rejected) = submit(host, user, room, command).await else { return "ok".to_owned() };
-    let right = rejected.0.message.strip_prefix("your application does not permit this: the room's type denies `");
+    let right = rejected.message.strip_prefix("your application does not permit this: the room's type denies `");
     right.and_then(|rest| rest.split('`').next()).unwrap_or_else(|| panic!("{rejected}")).to_owned()
 }
 
@@ -170,7 +171,7 @@ fn names_and_the_number_of_types_are_limited_and_an_unknown_type_changes_nothing
         for number in 0..100 {
             define(&moderation, None, &format!("{number:064}"), json!({})).await.unwrap();
         }
-        assert!(define(&moderation, None, "more", json!({})).await.unwrap_err().detail.contains("at most 100 room types"));
+        assert!(define(&moderation, None, "more", json!({})).await.unwrap_err().message.contains("at most 100 room types"));
         let existing = "0".repeat(64);
         define(&moderation, None, &existing, json!({ "guest": {} })).await.unwrap();
         moderation.room_types.delete(None, &existing).await.unwrap();
@@ -178,7 +179,7 @@ fn names_and_the_number_of_types_are_limited_and_an_unknown_type_changes_nothing
 
         let room = create(host, user(host).await, RoomKind::Group, &[]).await.unwrap();
         let request = UpdateRoom { topic: Some("Refunds".into()), room_type: Some(existing), ..UpdateRoom::default() };
-        assert!(rooms(host).change(room, request, &moderation.room_types).await.unwrap_err().detail.starts_with("field `room_type`"));
+        assert!(rooms(host).change(room, request, &moderation.room_types).await.unwrap_err().message.starts_with("field `room_type`"));
         assert_eq!(rooms(host).get(room).await.unwrap().settings.topic, "");
     });
 }
@@ -255,7 +256,7 @@ fn the_systems_posts_for_a_user_share_their_interval_of_slow_mode() {
         let first = accepted(member).await;
         assert_eq!(first.len(), 1);
         assert_eq!(accepted(member).await, first, "only a retry succeeds");
-        assert_eq!(submit(host, member, room, post()).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        assert_eq!(submit(host, member, room, post()).await.unwrap_err().code, ErrorCode::Forbidden);
         assert_eq!(accepted(owner).await.len(), 5);
     });
 }

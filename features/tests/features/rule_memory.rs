@@ -39,6 +39,6 @@ fn stored_rules_over_the_limit_work_and_can_be_edited_but_not_extended() {
         let room = create(host, sender, RoomKind::Group, &[]).await.unwrap();
         let post = |letters: usize| RoomCommand::Post { text: "a".repeat(letters), reply: None, origin: None };
         submit(host, sender, room, post(99)).await.unwrap();
-        assert_eq!(submit(host, sender, room, post(100)).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        assert_eq!(submit(host, sender, room, post(100)).await.unwrap_err().code, ErrorCode::Forbidden);
     });
 }

@@ -93,7 +93,7 @@ fn only_the_author_and_the_system_user_edit_a_message() {
         let room = create(host, owner, RoomKind::Group, &[author]).await.unwrap();
         let target = submit(host, author, room, post("40 euros?")).await.unwrap();
         let edit = |state: &str| RoomCommand::EditCustom { target, custom: offer(state) };
-        assert_eq!(submit(host, owner, room, edit("forged")).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        assert_eq!(submit(host, owner, room, edit("forged")).await.unwrap_err().code, ErrorCode::Forbidden);
         submit(host, author, room, edit("withdrawn")).await.unwrap();
         submit(host, author, room, RoomCommand::Leave).await.unwrap();
         submit(host, UserId::SYSTEM, room, RoomCommand::Edit { target, text: "Sold".into() }).await.unwrap();
@@ -105,7 +105,7 @@ fn only_the_author_and_the_system_user_edit_a_message() {
             [EventBody::Edit { target, text: "Sold".into(), silent: false }, EventBody::EditCustom { target, custom: offer("accepted") }]
         );
         let not_a_message = RoomCommand::EditCustom { target: 1, custom: offer("open") };
-        assert_eq!(submit(host, UserId::SYSTEM, room, not_a_message).await.unwrap_err().0.code, ErrorCode::NotFound);
+        assert_eq!(submit(host, UserId::SYSTEM, room, not_a_message).await.unwrap_err().code, ErrorCode::NotFound);
     });
 }
 
@@ -117,7 +117,7 @@ fn names_are_limited_in_characters() {
     node.runtime.block_on(async {
         let owner = user(host).await;
         let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
-        let attempt = async |command: RoomCommand| submit(host, owner, room, command).await.err().map(|rejected| rejected.0.code);
+        let attempt = async |command: RoomCommand| submit(host, owner, room, command).await.err().map(|rejected| rejected.code);
         let set = |name: String, topic: String| RoomCommand::Settings { settings: RoomSettings { name, topic, ..RoomSettings::default() } };
         assert_eq!(attempt(set("x".repeat(80), "x".repeat(500))).await, None);
         assert_eq!(attempt(set("x".repeat(81), String::new())).await, Some(ErrorCode::TooLong));

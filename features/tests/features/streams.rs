@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use features::Error;
 use features::bots::Bots;
 use features::integrations::Registry;
 use features::moderation::{Moderation, SERVER};
@@ -11,6 +10,7 @@ use features::server_api::AppData;
 use features::streams::{Request, Response, Settings, Streams};
 use features::webhooks::BeforeSend;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::rest::{StreamOutcome, StreamStatus};
 use schema::{ErrorCode, EventBody, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ impl Scene {
         Self { cluster, streams, moderation, owner, bot, room }
     }
 
-    fn call_as(&self, user: UserId, request: Value) -> Result<Response, Error> {
+    fn call_as(&self, user: UserId, request: Value) -> Result<Response, RequestError> {
         let request: Request = serde_json::from_value(request).unwrap();
         self.cluster.nodes[0].runtime.block_on(self.streams.call(user, self.room, request))
     }

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use features::Host;
 use features::moderation::{Moderation, SERVER};
 use features::offboarding::Offboarding;
 use features::retention::Retention;
 use features::tenants;
-use features::{Host, Rejected};
 use schema::client::RoomCommand;
+use schema::error::{Reason, RequestError};
 use schema::record::{RetentionRow, RoomTombstone, Table, TenancyKind};
-use schema::refusal::Reason;
 use schema::rest::{PostingLimits, PutSanction, SanctionKind, UpdateRetention};
 use schema::{RoomId, RoomKind, UserId};
 use store::{Expect, RecordsExt, SimStore, Write};
@@ -26,13 +26,12 @@ async fn tenant(host: &Host) -> (RoomId, UserId, RoomId) {
     (workspace, customer, create(host, customer, RoomKind::Group, &[]).await.unwrap())
 }
 
-async fn post(host: &Host, author: UserId, room: RoomId) -> Result<u64, Rejected> {
+async fn post(host: &Host, author: UserId, room: RoomId) -> Result<u64, RequestError> {
     submit(host, author, room, RoomCommand::Post { text: "hello".into(), reply: None, origin: None }).await
 }
 
-fn reason<T: std::fmt::Debug>(result: Result<T, Rejected>) -> Option<Reason> {
-    let Rejected(refusal) = result.unwrap_err();
-    Reason::of(refusal.code, &refusal.message)
+fn reason<T: std::fmt::Debug>(result: Result<T, RequestError>) -> Option<Reason> {
+    result.unwrap_err().reason
 }
 
 #[test]

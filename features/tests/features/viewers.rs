@@ -38,7 +38,7 @@ async fn open_room(host: &Host, kind: RoomKind) -> OpenRoom {
 /// Returns the message's seq, or the refusal's text before its details.
 async fn post(host: &Host, user: UserId, room: OpenRoom) -> Result<u64, String> {
     let posted = submit(host, user, room.id, RoomCommand::Post { text: "hello".into(), reply: None, origin: None }).await;
-    posted.map_err(|rejected| rejected.0.message.split(':').next().unwrap().to_owned())
+    posted.map_err(|rejected| rejected.message.split(':').next().unwrap().to_owned())
 }
 
 async fn impose(moderation: &Moderation, room: OpenRoom, user: UserId, kind: SanctionKind) -> Sanction {

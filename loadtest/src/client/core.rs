@@ -5,7 +5,8 @@
 use std::collections::HashMap;
 
 use schema::client::{self, Resume, RoomCommand};
-use schema::server::{Behind, Done, Gap, History, Ready, Refusal, RoomState};
+use schema::error::ErrorEvent;
+use schema::server::{Behind, Done, Gap, History, Ready, RoomState};
 use schema::{ClientEvent, Cmid, DeviceId, ErrorCode, Event, RoomId, ServerEvent, UserId};
 
 use super::handshake;
@@ -23,7 +24,7 @@ pub enum Outcome {
     Committed {
         seq: Option<u64>,
     },
-    Refused(Refusal),
+    Refused(ErrorEvent),
 }
 
 /// Where a device starts reading a room that is new to it.
@@ -50,7 +51,7 @@ pub struct Effects {
     pub record: Vec<Entry>,
     /// Requests that reached their final outcome.
     pub finished: Vec<(Cmid, Outcome)>,
-    pub pages: Vec<(u32, Result<History, Refusal>)>,
+    pub pages: Vec<(u32, Result<History, ErrorEvent>)>,
     /// The node asked the client to reconnect after this delay.
     pub reconnect_ms: Option<u32>,
 }
@@ -166,7 +167,7 @@ impl Core {
         self.fill_retries.clear();
         for (id, (_, _, fill)) in self.pages.drain() {
             if !fill {
-                fx.pages.push((id, Err(Refusal::new(id, ErrorCode::Unavailable))));
+                fx.pages.push((id, Err(ErrorEvent::new(id, ErrorCode::Unavailable))));
             }
         }
         fx.record.push(Entry::Lost {});
@@ -187,7 +188,7 @@ impl Core {
             ServerEvent::Event(event) => self.on_event(now_us, &event, fx),
             ServerEvent::Events(batch) => batch.events.iter().for_each(|event| self.on_event(now_us, event, fx)),
             ServerEvent::Ok(done) => self.on_ok(done, fx),
-            ServerEvent::Error(Refusal { id: 0, retry_after_ms, .. }) if !self.ready => fx.reconnect_ms = retry_after_ms,
+            ServerEvent::Error(ErrorEvent { id: 0, retry_after_ms, .. }) if !self.ready => fx.reconnect_ms = retry_after_ms,
             ServerEvent::Error(refusal) => self.on_error(now_us, refusal, fx),
             ServerEvent::Room(state) => self.on_room(now_us, &state, fx),
             ServerEvent::Gap(gap) => self.on_gap(now_us, gap, fx),
@@ -259,7 +260,7 @@ impl Core {
         }
     }
 
-    fn on_error(&mut self, now_us: u64, refusal: Refusal, fx: &mut Effects) {
+    fn on_error(&mut self, now_us: u64, refusal: ErrorEvent, fx: &mut Effects) {
         if let Some((room, _, fill)) = self.pages.remove(&refusal.id) {
             return self.on_page_refused(now_us, room, fill, refusal, fx);
         }
@@ -320,7 +321,7 @@ impl Core {
         self.send_page_request(now_us, request, true, fx);
     }
 
-    fn on_page_refused(&mut self, now_us: u64, room: RoomId, fill: bool, refusal: Refusal, fx: &mut Effects) {
+    fn on_page_refused(&mut self, now_us: u64, room: RoomId, fill: bool, refusal: ErrorEvent, fx: &mut Effects) {
         if !fill {
             return fx.pages.push((refusal.id, Err(refusal)));
         }

@@ -91,7 +91,7 @@ fn own_event_resolves_a_request_that_is_not_in_flight() {
     receive(&mut core, ready(10));
     let mut fx = Effects::default();
     core.submit(0, room(), cmid(1), RoomCommand::Post { text: "hi".into(), reply: None, origin: None }, &mut fx);
-    let refusal = Refusal { retry_after_ms: Some(1000), ..Refusal::new(1, ErrorCode::Unavailable) };
+    let refusal = ErrorEvent { retry_after_ms: Some(1000), ..ErrorEvent::new(1, ErrorCode::Unavailable) };
     receive(&mut core, ServerEvent::Error(refusal));
     let (fx, _) = receive(&mut core, ServerEvent::Event(event(11, 1, 1)));
     assert_eq!(fx.finished, [(cmid(1), Outcome::Committed { seq: Some(11) })]);
@@ -111,6 +111,6 @@ fn room_is_dropped_when_the_user_is_removed() {
 fn refused_hello_delays_the_reconnect() {
     let mut core = Core::new(user(1), DeviceId::default(), Start::Head);
     let mut fx = Effects::default();
-    core.handle_event(0, ServerEvent::Error(Refusal { retry_after_ms: Some(7_000), ..Refusal::new(0, ErrorCode::Busy) }), &mut fx);
+    core.handle_event(0, ServerEvent::Error(ErrorEvent { retry_after_ms: Some(7_000), ..ErrorEvent::new(0, ErrorCode::Busy) }), &mut fx);
     assert_eq!(fx.reconnect_ms, Some(7_000));
 }

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use schema::client::RoomCommand;
-use schema::server::{History, Refusal};
+use schema::error::ErrorEvent;
+use schema::server::History;
 use schema::timing::Backoff;
 use schema::{CloseCode, Cmid, RoomId};
 use tokio::sync::{mpsc, oneshot};
@@ -26,7 +27,7 @@ pub(super) enum Command {
     },
     Page {
         request: PageRequest,
-        reply: oneshot::Sender<Result<History, Refusal>>,
+        reply: oneshot::Sender<Result<History, ErrorEvent>>,
     },
     WaitUntil {
         condition: Condition,
@@ -56,7 +57,7 @@ pub(super) struct Driver {
     recorder: Recorder,
     commands: mpsc::Receiver<Command>,
     outcomes: HashMap<Cmid, oneshot::Sender<Outcome>>,
-    pages: HashMap<u32, oneshot::Sender<Result<History, Refusal>>>,
+    pages: HashMap<u32, oneshot::Sender<Result<History, ErrorEvent>>>,
     conditions: Vec<(Condition, oneshot::Sender<()>)>,
     backoff: Backoff,
 }
@@ -235,7 +236,7 @@ impl Driver {
                 self.pages.insert(id, reply);
             }
             Some(Command::Page { reply, .. }) => {
-                reply.send(Err(Refusal::new(0, schema::ErrorCode::Unavailable))).ok();
+                reply.send(Err(ErrorEvent::new(0, schema::ErrorCode::Unavailable))).ok();
             }
             Some(Command::WaitUntil { condition, met }) => {
                 self.conditions.push((condition, met));

@@ -20,8 +20,9 @@ use std::io;
 use std::time::Duration;
 
 use schema::client::RoomCommand;
+use schema::error::ErrorEvent;
 use schema::rest::{Problem, Tokens};
-use schema::server::{History, Refusal};
+use schema::server::History;
 use schema::wire::Format;
 use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use tokio::sync::{mpsc, oneshot};
@@ -189,7 +190,7 @@ impl Client {
                     let wait = refusal.retry_after_ms.unwrap_or(20);
                     tokio::time::sleep(Duration::from_millis(wait.into())).await;
                 }
-                Err(Refusal { code, message, .. }) => return Err(Error::Refused(format!("{}: {message}", code.text()))),
+                Err(ErrorEvent { code, message, .. }) => return Err(Error::Refused(format!("{}: {message}", code.text()))),
             }
         }
     }

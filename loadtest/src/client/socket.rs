@@ -4,8 +4,9 @@ use std::io;
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use schema::error::ErrorEvent;
 use schema::frames::{ExtraServerEvent, ReactionTotals};
-use schema::server::{Gap, Ready, Refusal};
+use schema::server::{Gap, Ready};
 use schema::viewer::Subscribed;
 use schema::wire::Format;
 use schema::{ClientEvent, ErrorCode, ServerEvent};
@@ -64,7 +65,7 @@ impl Socket {
             match socket.receive().await? {
                 Some(Received::Event(event)) => match *event {
                     ServerEvent::Ready(ready) => return Ok((socket, ready)),
-                    ServerEvent::Error(Refusal { code: ErrorCode::Busy, retry_after_ms: Some(ms), .. }) if retries < RETRIES_MAX => {
+                    ServerEvent::Error(ErrorEvent { code: ErrorCode::Busy, retry_after_ms: Some(ms), .. }) if retries < RETRIES_MAX => {
                         retries += 1;
                         tokio::time::sleep(Duration::from_millis(ms.into())).await;
                         socket = Self::open(target, Format::Json).await?;

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::BytesMut;
 use schema::client::{RequestHeader, RoomCommand};
+use schema::error::ErrorEvent;
 use schema::wire::Format;
 use schema::{RoomId, ServerEvent};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -167,7 +168,7 @@ mod tests {
     use super::*;
     use crate::fixtures::{event, message_body, room};
     use schema::ErrorCode;
-    use schema::server::{Done, Refusal};
+    use schema::server::Done;
     use schema::wire::to_json;
 
     #[test]
@@ -176,7 +177,7 @@ mod tests {
         assert_eq!(summarize(&to_json(&ServerEvent::Event(event))), FrameSummary::Delivered { room: room(), seq: 1234 });
         let done = Done { id: 77, room: None, seq: None, ordinal: None, at: None };
         assert_eq!(summarize(&to_json(&ServerEvent::Ok(done))), FrameSummary::Acked { id: 77 });
-        let refusal = Refusal::new(5, ErrorCode::Busy);
+        let refusal = ErrorEvent::new(5, ErrorCode::Busy);
         assert_eq!(summarize(&to_json(&ServerEvent::Error(refusal))), FrameSummary::Refused { id: 5 });
         assert_eq!(summarize(br#"{"draining":{}}"#), FrameSummary::Other);
     }

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use hyper::Method;
 use schema::EventBody;
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::rest::{SearchBackend, SearchResults, SearchStatus};
 use serde_json::{Value, json};
 

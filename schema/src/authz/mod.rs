@@ -10,7 +10,7 @@ pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Wor
 pub use rights::{Cause, Denials, Right};
 
 use crate::access::RoomAccess;
-use crate::refusal::Reason;
+use crate::error::Reason;
 use crate::rest::SanctionKind;
 use crate::{ErrorCode, Role, RoomKind};
 

@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 use super::trace::TracedMessage;
 use super::{ReceiptBatch, RoomSnapshot, RoomView, SessionRoom};
 use crate::client::{ClientEvent, RequestHeader, Status};
+use crate::error::ErrorEvent;
 use crate::event::{Event, Role};
 use crate::id::{ConnectionId, LoginId, RoomId, UserId};
 use crate::rest::Committed;
-use crate::server::{Refusal, ServerEvent};
+use crate::server::ServerEvent;
 
 pub use crate::client::RoomCommand;
 
@@ -199,7 +200,7 @@ pub enum Outcome {
     /// The request's event is committed.
     #[serde(rename = "landed")]
     Committed(Committed),
-    Refused(Refusal),
+    Refused(ErrorEvent),
     /// This node did not resolve the request: the room has another owner, moved while the request was in flight, or is temporarily
     /// unavailable. The entry node must resend the request unchanged to the current owner, which may be the same node.
     Moved,

@@ -8,7 +8,6 @@ mod fallback;
 mod message;
 mod position;
 mod receipts;
-mod refused;
 mod rpc;
 pub mod trace;
 

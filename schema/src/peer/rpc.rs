@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::trace::{Trace, TraceQuery, TraceTarget};
 use super::{RoomView, SessionRoom, SessionSnapshot};
+use crate::error::ErrorEvent;
 use crate::event::{Event, Role};
 use crate::id::{ConnectionId, LoginId, RoomId, SlotId, UserId};
-use crate::server::{Refusal, UserStatus};
+use crate::server::UserStatus;
 
 /// An RPC request. The response is the [`PeerResponse`] variant of the same name unless stated otherwise, or `NotOwner` or `Unavailable`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -196,6 +197,6 @@ pub enum PeerResponse {
     },
     /// A feature's request was rejected.
     RpcFailed {
-        refusal: Refusal,
+        refusal: ErrorEvent,
     },
 }

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::CurrentMessage;
+use super::{CurrentMessage, ScheduledFailure};
+use crate::RoomId;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::ScheduledId;
-use crate::{ErrorCode, RoomId};
 
 /// The state of a scheduled message. One that is `sending` can no longer be changed or cancelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,13 +38,6 @@ request_bodies! {
         /// Unix time in milliseconds, at most 366 days ahead.
         at: u64,
     }
-}
-
-/// The error that posting a scheduled message returned. Its JSON form also has the reason.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub struct ScheduledFailure {
-    pub code: ErrorCode,
-    pub detail: String,
 }
 
 response_bodies! {

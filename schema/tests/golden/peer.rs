@@ -1,6 +1,7 @@
 //! Samples of peer messages. They use only MessagePack and must stay compatible with the previous release.
 
 use schema::client::{ClientEvent, Read, RequestHeader, RoomCommand, Status};
+use schema::error::ErrorEvent;
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::peer::{
     DraftState, ExtraMessage, ExtraRequest, ExtraResponse, FallbackRequest, FallbackResponse, Forwarded, JoinedRoom, MessageReceipts,
@@ -8,7 +9,7 @@ use schema::peer::{
     RoomUpdates, RoomView, SessionRoom, SessionSnapshot, Topic, TopicChange, UserChange, UserState,
 };
 use schema::rest::Committed;
-use schema::server::{Done, Refusal, UserStatus};
+use schema::server::{Done, UserStatus};
 use schema::{ConnectionId, ErrorCode, EventBody, Role, RoomKind, ServerEvent, SlotId};
 
 use super::event::{access, settings};
@@ -70,9 +71,9 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let request = Forwarded { token: 9, user, header, command };
     let traced = TracedMessage { cmid: cmid(), parent: Some(parent()) };
     let committed = Committed { room, cmid: cmid(), seq: 42, ordinal: 31, at: AT };
-    let refused = Outcome::Refused(Refusal {
+    let refused = Outcome::Refused(ErrorEvent {
         message: "the room has more waiting than it may: resend later".into(),
-        ..Refusal::new(7, ErrorCode::Busy)
+        ..ErrorEvent::new(7, ErrorCode::Busy)
     });
     let done = ServerEvent::Ok(Done { id: 7, room: None, seq: None, ordinal: None, at: None });
     let pin = event(9, 8, EventBody::Pin { target: 7, on: true });
@@ -200,7 +201,7 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Trace "trace_none" => PeerResponse::Trace { trace: None },
         TracingStarted "follows" => PeerResponse::TracingStarted,
         Rpc "rpc" => PeerResponse::Rpc { data: "{}".into() },
-        RpcFailed "rpc_failed" => PeerResponse::RpcFailed { refusal: Refusal { message: "no".into(), ..Refusal::new(0, ErrorCode::Forbidden) } },
+        RpcFailed "rpc_failed" => PeerResponse::RpcFailed { refusal: ErrorEvent { message: "no".into(), ..ErrorEvent::new(0, ErrorCode::Forbidden) } },
         NodeReport "node_report" => PeerResponse::NodeReport { json: "{}".into() },
         Metrics "figures" => PeerResponse::Metrics { metrics: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
         NotOwner "elsewhere" => PeerResponse::NotOwner,

@@ -1,6 +1,7 @@
 //! Samples of server events.
 
 use schema::client::Status;
+use schema::error::ErrorEvent;
 use schema::server::*;
 use schema::viewer::*;
 use schema::{ErrorCode, EventBody, Role, RoomKind, RoomSettings};
@@ -81,8 +82,8 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Ready "ready_of_many" => ServerEvent::Ready(Ready { nodes: vec!["https://a.example.org".into()], ..ready() }),
         Ok "ok" => ServerEvent::Ok(Done { id, room: Some(room), seq: Some(42), ordinal: Some(31), at: Some(AT) }),
         Ok "ok_plain" => ServerEvent::Ok(Done { id, room: None, seq: None, ordinal: None, at: None }),
-        Error "error" => ServerEvent::Error(Refusal::new(id, ErrorCode::NotMember)),
-        Error "error_later" => ServerEvent::Error(Refusal { id, code: ErrorCode::RateLimited, message: "too many requests: resend later".into(), retry_after_ms: Some(1500) }),
+        Error "error" => ServerEvent::Error(ErrorEvent::new(id, ErrorCode::NotMember)),
+        Error "error_later" => ServerEvent::Error(ErrorEvent { id, code: ErrorCode::RateLimited, message: "too many requests: resend later".into(), retry_after_ms: Some(1500), reason: None }),
         Event "event" => ServerEvent::Event(message(7)),
         Events "events" => ServerEvent::Events(Events { room, events: vec![reaction(8, "👋"), reaction(9, "🎉")] }),
         Room "room" => ServerEvent::Room(room_state()),

@@ -5,6 +5,7 @@ use proptest::option;
 use proptest::prelude::*;
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::client::{self, ClientEvent, Status};
+use schema::error::ErrorEvent;
 use schema::event::*;
 use schema::server::{self, ServerEvent};
 use schema::viewer::{self, SubscriptionStart, UnsubscribeReason};
@@ -257,7 +258,7 @@ fn response() -> BoxedStrategy<ServerEvent> {
     prop_oneof![
         done.prop_map(|(id, room, seq, ordinal, at)| ServerEvent::Ok(server::Done { id, room, seq, ordinal, at })),
         refusal.prop_map(|(id, code, message, retry_after_ms)| {
-            ServerEvent::Error(server::Refusal { id, code: ErrorCode::ALL[code], message, retry_after_ms })
+            ServerEvent::Error(ErrorEvent { id, code: ErrorCode::ALL[code], message, retry_after_ms, reason: None })
         }),
         (small(), room(), number(), number(), text()).prop_map(|(id, room, from, to, hash)| ServerEvent::StateHash(server::StateHash {
             id,

@@ -6,6 +6,7 @@ use features::integrations::Registry;
 use features::server_api::ApiKeys;
 use hubbub_auth::Auth;
 use schema::IntegrationId;
+use schema::error::RequestError;
 use schema::rest::CreateApiKey;
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +22,7 @@ pub enum ApiKeyAdminCommand {
 
 pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
     let keys = ApiKeys::new(Registry::new(Host::new(node.clone())));
-    let refused = |error: features::Error| Refused::new(error.code, error.detail);
+    let refused = |error: RequestError| Refused::new(error.code, error.message);
     match command {
         ApiKeyAdminCommand::Create(request) => {
             ApiKeys::validate(&request).map_err(refused)?;

@@ -1,6 +1,7 @@
 //! Admin commands and responses, as sent over the admin socket. A node and a CLI of different versions reject unknown names.
 
 use actors::trace::MergedTrace;
+use schema::error::RequestError;
 use schema::peer::trace::TraceQuery;
 use schema::rest::{ApiKey, CreatedApiKey, MadeInvite, MakeInvite, Page};
 use schema::{Cmid, DeviceId, ErrorCode, LoginId, RoomId, RoomKind, RoomSettings, UserId};
@@ -303,9 +304,9 @@ impl From<hubbub_auth::Error> for Refused {
     }
 }
 
-impl From<features::Error> for Refused {
-    fn from(error: features::Error) -> Self {
-        Self::new(error.code, error.detail)
+impl From<RequestError> for Refused {
+    fn from(error: RequestError) -> Self {
+        Self::new(error.code, error.message)
     }
 }
 

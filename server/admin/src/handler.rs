@@ -12,6 +12,7 @@ use features::server_api::ApiKeys;
 use futures_util::FutureExt;
 use hubbub_auth::{self as auth, Auth, NewUser, Origin};
 use hubbub_telemetry::logs;
+use schema::error::RequestError;
 use schema::peer::trace::TraceTarget;
 use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, UserId, client, rest};
 use store::Records;
@@ -107,8 +108,8 @@ impl ExecuteCommand for AdminHandler {
     }
 }
 
-fn transfer_response(result: Result<Chunk, features::Error>) -> Result<AdminResponse, Refused> {
-    result.map(AdminResponse::Transfer).map_err(|error| Refused::new(error.code, error.detail))
+fn transfer_response(result: Result<Chunk, RequestError>) -> Result<AdminResponse, Refused> {
+    result.map(AdminResponse::Transfer).map_err(|error| Refused::new(error.code, error.message))
 }
 
 impl AdminHandler {

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use features::Error;
 use features::transfer::{self, Input, Options, Output};
 use parking_lot::Mutex;
+use schema::error::RequestError;
 use schema::rest::InviteAuthors;
 use schema::{ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
@@ -58,12 +58,12 @@ impl Transfers {
         Self { service, outputs: Arc::default() }
     }
 
-    pub async fn execute(&self, command: TransferCommand) -> Result<Chunk, Error> {
+    pub async fn execute(&self, command: TransferCommand) -> Result<Chunk, RequestError> {
         let mut output = match command {
             TransferCommand::Import { path, inode, options } => {
                 let opened = std::fs::File::open(&path).and_then(|file| file.metadata());
                 if !opened.is_ok_and(|metadata| metadata.ino() == inode) {
-                    return Err(Error::new(ErrorCode::NotFound, format!("the node cannot read {}", path.display())));
+                    return Err(RequestError::new(ErrorCode::NotFound, format!("the node cannot read {}", path.display())));
                 }
                 self.service.import(Input::Path(path), options)?
             }
@@ -73,7 +73,7 @@ impl Transfers {
             TransferCommand::CancelImport { id } => output_of(&self.service.cancel(id).await?),
             TransferCommand::InviteAuthors(request) => output_of(&self.service.invite(UserId::SYSTEM, &request).await?),
         };
-        let bytes = output.recv().await.transpose().map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
+        let bytes = output.recv().await.transpose().map_err(|error| RequestError::new(ErrorCode::Unavailable, error.to_string()))?;
         let id = Uuid::now_v7();
         let mut outputs = self.outputs.lock();
         outputs.extend(bytes.is_some().then_some((id, output)));
@@ -83,16 +83,19 @@ impl Transfers {
         Ok(Chunk { id, data: bytes.map(|bytes| STANDARD.encode(bytes)) })
     }
 
-    pub(crate) async fn queue_invitations(&self, request: &InviteAuthors) -> Result<Chunk, Error> {
+    pub(crate) async fn queue_invitations(&self, request: &InviteAuthors) -> Result<Chunk, RequestError> {
         Ok(chunk_of(&self.service.queue_invitations(UserId::SYSTEM, request).await?))
     }
 
-    pub(crate) async fn deliveries(&self, users: &[UserId]) -> Result<Chunk, Error> {
+    pub(crate) async fn deliveries(&self, users: &[UserId]) -> Result<Chunk, RequestError> {
         Ok(chunk_of(&self.service.deliveries(users).await?))
     }
 
-    fn take(&self, id: Uuid) -> Result<Output, Error> {
-        self.outputs.lock().remove(&id).ok_or_else(|| Error::new(ErrorCode::Unavailable, "the node has restarted; run the command again"))
+    fn take(&self, id: Uuid) -> Result<Output, RequestError> {
+        self.outputs
+            .lock()
+            .remove(&id)
+            .ok_or_else(|| RequestError::new(ErrorCode::Unavailable, "the node has restarted; run the command again"))
     }
 }
 

@@ -4,9 +4,9 @@
 use features::platform::SERVER;
 use features::tenants::Tenants;
 use features::webhooks::AccountChange;
+use schema::error::{Reason, RequestError};
 use schema::future::boxed;
 use schema::record::{DisabledAccount, DisabledCause, Extended, Grant, LastDisabled, ModerationItem, ModerationRow};
-use schema::refusal::Reason;
 use schema::rest::{Sanction, SanctionKind};
 use schema::{ErrorCode, UserId};
 use store::records::decode;
@@ -14,7 +14,7 @@ use store::{Expect, Range, RecordsExt};
 
 use super::{Auth, Delegation, Error};
 
-pub(super) const DISABLED: Error = Error::Forbidden(Reason::AccountDisabled.message());
+pub(super) const DISABLED: Error = Error::Denied(Reason::AccountDisabled);
 
 type Row = Extended<DisabledAccount, DisabledCause>;
 
@@ -95,7 +95,7 @@ impl Auth {
         if grant.as_ref().err() == Some(&DISABLED)
             && let Some(ban) = self.server_ban(user).await?
         {
-            return Err(Error::Refused(ErrorCode::Forbidden, Reason::Banned.message_with(&ban.reason)));
+            return Err(Error::Refused(RequestError::forbidden(Reason::Banned, Reason::Banned.message_with(&ban.reason))));
         }
         grant
     }
@@ -153,6 +153,6 @@ impl Auth {
 
     /// Errors: `Forbidden` if the user's tenant is suspended.
     pub(super) async fn check_tenant(&self, user: UserId) -> Result<(), Error> {
-        if self.is_suspended(user).await? { Err(Error::Forbidden(Reason::SUSPENDED_MESSAGE)) } else { Ok(()) }
+        if self.is_suspended(user).await? { Err(Error::Denied(Reason::Suspended)) } else { Ok(()) }
     }
 }

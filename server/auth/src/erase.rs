@@ -3,6 +3,7 @@
 use features::platform::rows;
 use features::privacy::Erasures;
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::{Credential, ErasureRow, FormerName, Invite, Login, PasswordReset, Record, User, UserSettings, Username};
 use schema::rest::{ErasureReceipt, ErasureRequester};
 use store::{Expect, Range, RecordsExt};
@@ -24,19 +25,11 @@ pub(super) fn is_anonymous(user: &User) -> bool {
 
 impl Auth {
     /// Starts the erasure and signs the account out at once. The caller must have authorised it.
-    pub async fn request_erasure(
-        &self,
-        erasures: &Erasures,
-        user: UserId,
-        by: ErasureRequester,
-    ) -> Result<ErasureReceipt, features::Error> {
+    pub async fn request_erasure(&self, erasures: &Erasures, user: UserId, by: ErasureRequester) -> Result<ErasureReceipt, RequestError> {
         if user == UserId::ASSISTANT {
-            return Err(features::Error::new(
-                schema::ErrorCode::Forbidden,
-                "the assistant's account cannot be deleted; disable it instead",
-            ));
+            return Err(RequestError::new(schema::ErrorCode::Forbidden, "the assistant's account cannot be deleted; disable it instead"));
         }
-        self.profile(user).await.map_err(|error| features::Error::from(error.code()))?;
+        self.profile(user).await.map_err(|error| RequestError::from(error.code()))?;
         let receipt = erasures.request(user, by).await?;
         if let Err(error) = self.set_disabled_by_id(user, true).await {
             tracing::warn!(%user, %error, "cannot disable the account yet; its erasure retries");

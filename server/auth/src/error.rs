@@ -3,6 +3,7 @@
 //! No error reveals to an unauthenticated client whether a username exists, except at sign-up, where that is unavoidable.
 
 use schema::ErrorCode;
+use schema::error::{Reason, RequestError};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -21,6 +22,9 @@ pub enum Error {
     Invalid(String),
     #[error("{0}")]
     Forbidden(&'static str),
+    /// The message is the reason's fixed text.
+    #[error("{}", .0.message())]
+    Denied(Reason),
     #[error("user, device or invitation not found")]
     NotFound,
     /// An unknown username in an operator command. Clients get `WrongPassword` instead.
@@ -40,13 +44,17 @@ pub enum Error {
     #[error("internal error: {0}")]
     Internal(&'static str),
     /// Any other refusal, with its explanation.
-    #[error("{1}")]
-    Refused(ErrorCode, String),
+    #[error("{0}")]
+    Refused(RequestError),
 }
 
 impl Error {
     pub(super) fn of(code: ErrorCode) -> Self {
-        Self::Refused(code, code.sentence().to_owned())
+        Self::Refused(code.into())
+    }
+
+    pub fn refused(code: ErrorCode, message: String) -> Self {
+        Self::Refused(RequestError::new(code, message))
     }
 
     pub fn code(&self) -> ErrorCode {
@@ -60,11 +68,20 @@ impl Error {
             Self::NotFound | Self::NoUser(_) => ErrorCode::NotFound,
             Self::RateLimited { .. } => ErrorCode::RateLimited,
             Self::Busy => ErrorCode::Busy,
-            Self::Refused(code, _) => *code,
+            Self::Denied(reason) => reason.code(),
+            Self::Refused(error) => error.code,
             Self::Retry => ErrorCode::Unavailable,
             Self::Store(store::Error::Unknown(_)) => ErrorCode::Unavailable,
             Self::Store(store::Error::ReadOnly(_)) => ErrorCode::ReadOnly,
             Self::Store(_) | Self::Internal(_) => ErrorCode::Internal,
+        }
+    }
+
+    pub fn reason(&self) -> Option<Reason> {
+        match self {
+            Self::Denied(reason) => Some(*reason),
+            Self::Refused(error) => error.reason,
+            _ => None,
         }
     }
 

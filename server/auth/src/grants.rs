@@ -74,7 +74,7 @@ impl Auth {
         if self.session(who).await?.ceiling >= needed {
             return Ok(());
         }
-        Err(Error::Refused(ErrorCode::Forbidden, "a token from the server API cannot do this; sign in instead".to_owned()))
+        Err(Error::refused(ErrorCode::Forbidden, "a token from the server API cannot do this; sign in instead".to_owned()))
     }
 
     /// Whether the caller is an administrator, and has a session that may act as one.

@@ -3,8 +3,8 @@
 use features::personal::{BoxFuture, RoomData};
 use features::platform::credentials::code_grant;
 use features::platform::rows;
+use schema::error::Reason;
 use schema::record::{Basis, Ceiling, Grant, Granted, InviteLink, Issuer, Record};
-use schema::refusal::Reason;
 use schema::rest::{CreateWorkspaceInvite, SignUp, SignUpMode};
 use schema::{InviteId, Role, RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt};
@@ -143,7 +143,7 @@ impl Auth {
     pub async fn sign_up_by_link(&self, link: &InviteLink, request: SignUp, origin: Origin) -> Result<SignedIn, Error> {
         self.check_passwords_allowed()?;
         if !self.link_allows_signup(link).await? {
-            return Err(Error::Forbidden(Reason::LinkNeedsAccount.message()));
+            return Err(Error::Denied(Reason::LinkNeedsAccount));
         }
         self.count(self.0.sign_ups, &address_key(origin.address)).await?;
         let id = UserId(Uuid::now_v7());

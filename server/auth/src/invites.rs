@@ -4,8 +4,8 @@
 
 use features::platform::credentials::code_grant;
 use features::platform::rows;
+use schema::error::Reason;
 use schema::record::{Basis, Granted, Invite, Issuer};
-use schema::refusal::Reason;
 use schema::{InviteId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
@@ -17,7 +17,7 @@ const USES_MAX: u32 = 1_000;
 const DAYS_MAX: u32 = 365;
 pub(super) const DAY_MS: u64 = 24 * 3600 * 1000;
 const PREFIX: &str = "hi_";
-const REFUSED: Error = Error::Forbidden(Reason::InvitationRequired.message());
+const REFUSED: Error = Error::Denied(Reason::InvitationRequired);
 
 impl Auth {
     /// `by` is an administrator, or `None` for an operator. Errors: `Rule`.

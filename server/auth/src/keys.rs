@@ -55,7 +55,7 @@ impl Auth {
         let now = self.now();
         let old = self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
         if old.len() >= KEYS_MAX - 1 {
-            return Err(Error::Refused(ErrorCode::Busy, "there are too many signing keys; retry when the oldest have expired".into()));
+            return Err(Error::refused(ErrorCode::Busy, "there are too many signing keys; retry when the oldest have expired".into()));
         }
         // Stored first, so that a crash leaves two signing keys rather than none.
         let key = generate_newest(&old, now)?;
@@ -96,7 +96,7 @@ impl Auth {
         let mut old = self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
         old.retain(|(key, _)| key.kid != kid);
         if old.len() >= KEYS_MAX {
-            return Err(Error::Refused(ErrorCode::Busy, "the backup has too many signing keys; retry when its oldest have expired".into()));
+            return Err(Error::refused(ErrorCode::Busy, "the backup has too many signing keys; retry when its oldest have expired".into()));
         }
         self.records().store(&SigningKey { kid, ..generate_newest(&old, now)? }, Expect::Absent).await?;
         // Unlike a rotation on request, a restore must not end the viewer tokens from before it.

@@ -4,9 +4,9 @@
 //! grace period, and until the successor is used, the same device receives the same successor again.
 
 use actors::worker_queue::Lease;
+use schema::error::Reason;
 use schema::future::boxed;
 use schema::record::{Grant, Granted, Login, PreviousToken, Revocation};
-use schema::refusal::Reason;
 use schema::{DeviceId, LoginId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
@@ -99,7 +99,7 @@ impl Auth {
         let login = session.record;
         let now = self.now();
         if login.is_removed() {
-            return Err(Error::Refused(Reason::DeviceRemoved.code(), Reason::DeviceRemoved.message().to_owned()));
+            return Err(Error::Denied(Reason::DeviceRemoved));
         }
         if login.revoked {
             return Err(Error::LoginRevoked);

@@ -1,7 +1,6 @@
 //! Applies content rules to the names of new accounts and to names from issuers, and lets moderators clear a profile.
 
 use features::personal::RoomData;
-use schema::refusal::RequestError;
 use schema::rest::ChangeProfile;
 use schema::{ErrorCode, RoomId, UserId};
 
@@ -54,13 +53,13 @@ impl Auth {
     async fn moderate(&self, user: UserId, texts: &[String], is_accountable: bool) -> Result<(), Error> {
         let Some(Serving { moderation, .. }) = self.serving() else { return Ok(()) };
         let checked = Box::pin(moderation.check_profile(user, texts, is_accountable)).await;
-        checked.map_err(|RequestError { code, message, .. }| Error::Refused(code, message))
+        checked.map_err(Error::Refused)
     }
 }
 
 fn is_allowed(checked: Result<(), Error>) -> Result<bool, Error> {
     match checked {
-        Err(Error::Refused(ErrorCode::Forbidden, _)) => Ok(false),
+        Err(Error::Refused(error)) if error.code == ErrorCode::Forbidden => Ok(false),
         checked => checked.map(|()| true),
     }
 }

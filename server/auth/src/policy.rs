@@ -1,8 +1,8 @@
 //! Installation-wide sign-in rules, and permanent facts about the installation.
 
 use schema::UserId;
+use schema::error::Reason;
 use schema::record::Username;
-use schema::refusal::Reason;
 use schema::rest::SingleSignOn;
 
 use super::{Auth, Error};
@@ -26,7 +26,7 @@ impl Auth {
 
     pub(super) fn check_passwords_allowed(&self) -> Result<(), Error> {
         if self.sso().is_some_and(|sso| sso.only) {
-            return Err(Error::Forbidden(Reason::PasswordsDisabled.message()));
+            return Err(Error::Denied(Reason::PasswordsDisabled));
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ const SENSITIVE_MS: u64 = 15 * 60_000;
 impl Auth {
     /// Password accounts need the password and any second factor. Other accounts need a recent sign-in.
     pub async fn reauthenticate(&self, who: Identity, proof: &Reauthentication) -> Result<(), Error> {
-        let required = |detail: &str| Error::Refused(ErrorCode::ReauthenticationRequired, detail.to_owned());
+        let required = |detail: &str| Error::refused(ErrorCode::ReauthenticationRequired, detail.to_owned());
         let Some(hash) = self.usable_password(who.user).await? else {
             return if self.is_recent(who, RECENT_MS).await? {
                 Ok(())
@@ -53,7 +53,7 @@ impl Auth {
         let settings = self.records().fetch::<ServerSettings>(ServerSettings::default().key()).await?;
         if settings.is_some_and(|(settings, _)| settings.require_recent_sign_in) && !self.is_recent(who, SENSITIVE_MS).await? {
             let detail = "confirm your identity with `POST /v1/auth/reauthenticate`, or sign in again";
-            return Err(Error::Refused(ErrorCode::ReauthenticationRequired, detail.to_owned()));
+            return Err(Error::refused(ErrorCode::ReauthenticationRequired, detail.to_owned()));
         }
         Ok(())
     }

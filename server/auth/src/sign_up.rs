@@ -4,9 +4,9 @@
 //! confirmation is conditional on the claim's version, so a very slow sign-up detects that it has lost the name.
 
 use schema::UserId;
+use schema::error::Reason;
 use schema::future::boxed;
 use schema::record::{Credential, Grant, User};
-use schema::refusal::Reason;
 use schema::rest::SignUpMode;
 use store::Expect;
 use uuid::Uuid;
@@ -45,7 +45,7 @@ impl Auth {
         }
         let mode = self.signup_mode().await?;
         if mode == SignUpMode::Closed {
-            return Err(Error::Forbidden(Reason::SignUpClosed.message()));
+            return Err(Error::Denied(Reason::SignUpClosed));
         }
         self.count(self.0.sign_ups, &address_key(origin.address)).await?;
         let used = match mode {

@@ -5,9 +5,9 @@
 use std::collections::HashMap;
 
 use schema::client::{ClientEvent, Create, Settings};
+use schema::error::ErrorEvent;
 use schema::frames::ExtraClientEvent;
 use schema::limits;
-use schema::server::Refusal;
 use schema::wire::{DecodeError, Format};
 use schema::{ErrorCode, RoomSettings};
 use serde::Deserialize;
@@ -21,35 +21,35 @@ pub struct EventPolicy {
     pub is_rated: bool,
 }
 
-pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, Refusal> {
+pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, ErrorEvent> {
     let event = ClientEvent::decode(format, bytes).map_err(|error| {
         let code = if is_unknown_event(&error) { ErrorCode::UnknownEvent } else { ErrorCode::BadRequest };
-        Refusal { message: error.0, ..Refusal::new(request_id(format, bytes), code) }
+        ErrorEvent { message: error.0, ..ErrorEvent::new(request_id(format, bytes), code) }
     })?;
     if let ClientEvent::Edit(edit) = &event
         && edit.cmid.is_redaction()
     {
         let message = "field `cmid`: this prefix is reserved for edits by API keys".to_owned();
-        return Err(Refusal { message, ..Refusal::new(edit.id, ErrorCode::BadRequest) });
+        return Err(ErrorEvent { message, ..ErrorEvent::new(edit.id, ErrorCode::BadRequest) });
     }
     match overlong_field(&event) {
         None => Ok(event),
         Some(field) => {
             let message = format!("{field} is longer than the limit");
-            Err(Refusal { message, ..Refusal::new(event_policy(&event).id.unwrap_or(0), ErrorCode::TooLong) })
+            Err(ErrorEvent { message, ..ErrorEvent::new(event_policy(&event).id.unwrap_or(0), ErrorCode::TooLong) })
         }
     }
 }
 
 /// Tries the frames that `ClientEvent` lacks, after `decode` has returned `refusal`.
-pub(crate) fn decode_extra(format: Format, bytes: &[u8], refusal: Refusal) -> Result<ExtraClientEvent, Refusal> {
+pub(crate) fn decode_extra(format: Format, bytes: &[u8], refusal: ErrorEvent) -> Result<ExtraClientEvent, ErrorEvent> {
     if refusal.code != ErrorCode::UnknownEvent {
         return Err(refusal);
     }
     match format.decode(bytes) {
         Ok(event) => Ok(event),
         Err(error) if is_unknown_event(&error) => Err(refusal),
-        Err(error) => Err(Refusal { message: error.0, ..Refusal::new(refusal.id, ErrorCode::BadRequest) }),
+        Err(error) => Err(ErrorEvent { message: error.0, ..ErrorEvent::new(refusal.id, ErrorCode::BadRequest) }),
     }
 }
 

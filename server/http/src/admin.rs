@@ -5,6 +5,7 @@ use axum::extract::State;
 use features::moderation::Moderation;
 use hubbub_admin::observe::ClusterView;
 use schema::UserId;
+use schema::error::RequestError;
 use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
@@ -54,7 +55,7 @@ pub async fn create_password_reset(
 }
 
 pub async fn cluster(Service(cluster): Service<ClusterView>) -> Result<Json<ClusterStatus>, Problem> {
-    Ok(Json(cluster.status().await.map_err(features::Error::from)?))
+    Ok(Json(cluster.status().await.map_err(RequestError::from)?))
 }
 
 pub async fn settings(State(http): State<Http>, Service(moderation): Service<Moderation>) -> Result<Json<ServerSettings>, Problem> {

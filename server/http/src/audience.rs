@@ -1,6 +1,5 @@
 //! `/v1/rooms/{room}/access` and `/online`: who may view a room, and which of its members are online.
 
-use actors::error::code_of;
 use axum::Json;
 use axum::extract::State;
 use schema::access::{ViewerPolicy, ViewerSettings};
@@ -8,6 +7,7 @@ use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::rest::{OnlineMembers, RoomAccessSettings};
 use schema::{ErrorCode, RoomId, UserId};
+use store::code_of;
 
 use super::moderation::audit;
 use super::request::{Body, Caller, Key, List, Params, QueryParams, cursor_after};
@@ -40,7 +40,7 @@ pub async fn set_access(
             http.permit(who.user, room, Action::SetAccess).await?;
         }
         let staged = http.0.node.reader().stage_viewer_settings(room, key.cmid(who.user, room, None), settings).await;
-        staged.map_err(|refused| Problem::new(refused.code, refused.reason))?;
+        staged?;
     }
     http.commit(who, room, key, None, RoomCommand::SetAccess(access)).await
 }

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use features::tenants::{Permission, Tenants};
 use futures_util::future::join_all;
 use hubbub_auth::{Identity, UserOrder, UserQuery};
+use schema::error::RequestError;
 use schema::record::User;
 use schema::rest::DirectoryScope;
 use schema::server::RoomState;
@@ -66,7 +67,7 @@ fn ids(users: &[User]) -> Vec<UserId> {
 
 async fn unlisted(tenants: Option<&Tenants>, users: &[UserId]) -> Result<Vec<UserId>, Problem> {
     let Some(tenants) = tenants else { return Ok(Vec::new()) };
-    Ok(Box::pin(tenants.unlisted(users)).await.map_err(features::Error::from)?)
+    Ok(Box::pin(tenants.unlisted(users)).await.map_err(RequestError::from)?)
 }
 
 /// Adds the members of the caller's workspaces, and the customers of those in which the caller is staff.

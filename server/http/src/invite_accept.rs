@@ -10,8 +10,8 @@ use features::moderation::{Blocks, Moderation, waive_request};
 use hubbub_auth::{self as auth, Origin, SignedIn};
 use schema::authz::Action;
 use schema::client::RoomCommand;
+use schema::error::{Reason, RequestError};
 use schema::record::InviteLink;
-use schema::refusal::{Reason, RequestError};
 use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SanctionKind, SignUp};
 use schema::{ErrorCode, Role, RoomId, UserId};
 

@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 
-use actors::error::code_of;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -10,6 +9,7 @@ use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::InviteLink;
 use schema::rest::{CreateWorkspaceInvite, CreatedWorkspaceInvite, WorkspaceInvite, WorkspaceInvites};
 use schema::{ErrorCode, InviteId, Role, RoomId, RoomKind, UserId};
+use store::code_of;
 
 use super::request::{Body, Caller, Params};
 use super::{Http, Problem};

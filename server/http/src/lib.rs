@@ -64,7 +64,6 @@ mod work;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
-use actors::error::code_of;
 use actors::{Node, Submission, View};
 use axum::Router;
 use axum::http::{HeaderMap, HeaderValue, header};
@@ -79,6 +78,7 @@ use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, UserId};
+use store::code_of;
 use tokio::sync::Semaphore;
 
 pub use integration::ServerApi;
@@ -229,7 +229,7 @@ impl Http {
     }
 
     async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Problem> {
-        Ok(self.0.node.decide(user, room, action).await?)
+        Ok(self.0.node.permit(user, room, action).await?)
     }
 
     /// Reads a room without a permission check.

@@ -28,7 +28,7 @@ pub(super) async fn find(http: &Http, who: Identity, room: RoomId, text: String,
 
 /// `None` if the room is too large.
 async fn all_members(http: &Http, caller: UserId, room: RoomId) -> Result<Option<HashSet<UserId>>, ErrorCode> {
-    let view = http.0.node.reader().view(room).await.map_err(actors::error::code_of)?;
+    let view = http.0.node.reader().view(room).await.map_err(store::code_of)?;
     if view.is_some_and(|view| view.members as usize >= PAGES_MAX * PAGE) {
         return Ok(None);
     }

@@ -2,13 +2,11 @@
 //!
 //! A `Problem` travels as an extension of an empty response. The middleware renders it, because it knows the request id.
 
-use actors::error::Refused;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use axum::response::IntoResponse;
 use hubbub_auth as auth;
 use hubbub_telemetry::logs::RequestId;
-use schema::refusal::{Reason, RequestError};
-use schema::server::Refusal;
+use schema::error::{Reason, RequestError};
 use schema::{ErrorCode, rest};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,12 +77,6 @@ impl From<ErrorCode> for Problem {
     }
 }
 
-impl From<Refused> for Problem {
-    fn from(Refused { code, reason }: Refused) -> Self {
-        Self::new(code, reason)
-    }
-}
-
 impl From<RequestError> for Problem {
     fn from(RequestError { code, message, retry_after_ms, reason }: RequestError) -> Self {
         Self { code, detail: message, retry_after_ms, reason }
@@ -97,12 +89,6 @@ impl From<Reason> for Problem {
     }
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Self {
-        RequestError::from(refusal).into()
-    }
-}
-
 impl From<auth::Error> for Problem {
     fn from(error: auth::Error) -> Self {
         let code = error.code();
@@ -112,19 +98,12 @@ impl From<auth::Error> for Problem {
             return code.into();
         }
         let detail = if let auth::Error::Store(_) = error { code.sentence().to_owned() } else { error.to_string() };
-        let reason = if let auth::Error::Refused(..) | auth::Error::Forbidden(_) = error { Reason::of(code, &detail) } else { None };
-        Self { code, detail, retry_after_ms, reason }
-    }
-}
-
-impl From<features::Error> for Problem {
-    fn from(error: features::Error) -> Self {
-        RequestError::from(error).into()
+        Self { code, detail, retry_after_ms, reason: error.reason() }
     }
 }
 
 impl From<store::Error> for Problem {
     fn from(error: store::Error) -> Self {
-        actors::error::code_of(error).into()
+        store::code_of(error).into()
     }
 }

@@ -14,6 +14,7 @@ use hubbub_auth::issuer::OidcProviders;
 use hubbub_auth::{Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
 use hubbub_config::Config;
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::TenancyKind;
 use schema::rest::LinkedIdentity;
 use store::Records;
@@ -127,7 +128,7 @@ fn on_new_identity(host: Host, moderation: Moderation) -> OnNewIdentity {
 }
 
 /// Gives a new account its tenant and its identity's earlier sanctions. Returns whether it is banned from the server.
-async fn prepare_account(host: Host, moderation: Moderation, user: UserId, identity: LinkedIdentity) -> Result<bool, features::Error> {
+async fn prepare_account(host: Host, moderation: Moderation, user: UserId, identity: LinkedIdentity) -> Result<bool, RequestError> {
     if let (Some(workspace), _) = tenants::split_issuer(&identity.issuer) {
         tenants::assign(&host, TenancyKind::User, user.0, workspace).await?;
     }

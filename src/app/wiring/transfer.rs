@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use hubbub_auth::Auth;
 use hubbub_config::Config;
 use schema::UserId;
+use schema::error::RequestError;
 use schema::record::User;
 use schema::rest::PasswordResetCode;
 use tokio::task::JoinSet;
@@ -47,10 +48,8 @@ impl Accounts for Users {
         Box::pin(async move { Ok(self.0.user_named(name).await?) })
     }
 
-    fn claim_code(&self, by: UserId, id: UserId) -> BoxFuture<'_, Result<PasswordResetCode, features::Error>> {
-        Box::pin(
-            async move { self.0.create_claim_code(by, id).await.map_err(|error| features::Error::new(error.code(), error.to_string())) },
-        )
+    fn claim_code(&self, by: UserId, id: UserId) -> BoxFuture<'_, Result<PasswordResetCode, RequestError>> {
+        Box::pin(async move { self.0.create_claim_code(by, id).await.map_err(|error| RequestError::new(error.code(), error.to_string())) })
     }
 
     fn is_unclaimed(&self, id: UserId) -> BoxFuture<'_, anyhow::Result<bool>> {

@@ -8,12 +8,12 @@ use actors::worker_queue::Drain;
 use cluster::Membership;
 use cluster::fitness::Environment;
 use cluster::recovery::Recovery;
+use hubbub_edge::{IoWorkers, Listener};
+use hubbub_telemetry::health::Health;
 use parking_lot::Mutex;
 use schema::record::{Key, Table};
 use store::Records;
 use tokio::time::{Instant, timeout};
-use hubbub_edge::{IoWorkers, Listener};
-use hubbub_telemetry::health::Health;
 
 /// Requests in flight are unlikely to succeed, and the node may be fit again after a second.
 const CLOSE_TIMEOUT_MS: u32 = 500;

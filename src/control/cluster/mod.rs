@@ -16,11 +16,11 @@ use cluster::Member;
 use cluster::link::LinkHandler;
 use cluster::member::NODE_CERTIFICATE_LIFETIME;
 use cluster::state::SLOTS_MAX;
-use schema::future::boxed;
 use hubbub_admin::cluster::{StandaloneReason, format_time};
 use hubbub_config::Config;
 use hubbub_telemetry::VERSION;
 use hubbub_telemetry::health::Health;
+use schema::future::boxed;
 
 use crate::storage::binding;
 use crate::storage::location::{CHOSEN_SLOTS, cluster_dir};

@@ -7,11 +7,11 @@ use std::time::Duration;
 use actors::routing::Peers;
 use actors::{ClusterContext, Node};
 use cluster::{Member, NodeId, State, Status, Table};
+use hubbub_admin::cluster::StandaloneReason;
 use parking_lot::Mutex;
 use schema::SlotId;
 use store::Records;
 use tokio::sync::{Notify, mpsc};
-use hubbub_admin::cluster::StandaloneReason;
 
 use crate::storage::binding::claim::is_superseded;
 

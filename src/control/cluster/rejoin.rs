@@ -6,13 +6,13 @@ use std::time::Duration;
 use cluster::Member;
 use cluster::link::LinkHandler;
 use cluster::member::Error;
-use tokio::time::{Instant, sleep};
 use hubbub_admin::cluster::StandaloneReason;
 use hubbub_config::Config;
+use tokio::time::{Instant, sleep};
 
 use super::{Invites, start_without_slots};
-use crate::storage::location::cluster_dir;
 use crate::storage::binding::folder::set_removed_identity_aside;
+use crate::storage::location::cluster_dir;
 
 /// The removed member's tasks release the peer port in the background.
 const PORT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use cluster::{Member, Membership, Status};
+use hubbub_config::Config;
 use reqwest::{Certificate, Client};
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
-use hubbub_config::Config;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// A stopping node must decide within its pod's grace period.

@@ -6,10 +6,10 @@ mod core;
 
 use std::sync::Arc;
 
-use metrics::{Gauge, gauge};
-use parking_lot::Mutex;
 use hubbub_config::limits::Limits;
 use hubbub_telemetry::memory as system;
+use metrics::{Gauge, gauge};
+use parking_lot::Mutex;
 
 use self::budget::Budget;
 

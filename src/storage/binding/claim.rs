@@ -13,7 +13,7 @@ use store::identity::{Claim, ClusterId, StoreIdentity};
 use store::{Expect, Records};
 
 use super::{addresses, cluster_name, folder};
-use crate::storage::{location};
+use crate::storage::location;
 
 /// Marks a CA that the node created in order to claim a store. Only one from `hubbub cluster init` may replace another's claim.
 const CANDIDATE: &str = "candidate";

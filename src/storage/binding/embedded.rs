@@ -4,10 +4,10 @@ use std::fs::File;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use hubbub_config::Config;
 use schema::record::{Key, Table};
 use store::Records;
 use store::identity::StoreIdentity;
-use hubbub_config::Config;
 
 use super::{describe_store, folder};
 use crate::storage::location::cluster_dir;

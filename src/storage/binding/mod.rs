@@ -13,11 +13,11 @@ use anyhow::{Context, bail, ensure};
 use cluster::member::Token;
 use cluster::{Member, State};
 use data_encoding::HEXLOWER;
+use hubbub_config::{Backend, Config};
 use schema::record::{ClusterInvite, Installation};
 use store::encryption::Encrypted;
 use store::identity::{Claim, ClusterId, StoreIdentity};
 use store::{Expect, Records, RecordsExt, retry_unknown};
-use hubbub_config::{Backend, Config};
 
 use self::rules::{KnownStore, Verdict, judge};
 use crate::storage::location::cluster_dir;

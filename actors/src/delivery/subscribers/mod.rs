@@ -41,7 +41,6 @@ use cluster::{Kind, NodeId, slot_of};
 use parking_lot::Mutex;
 use schema::hash::FastMap;
 use schema::peer::{Outcome, PeerMessage, UserFilter};
-use schema::refusal::RequestError;
 use schema::viewer::{ALL_VIEWERS, is_for_viewers};
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, SlotId};
 use store::locks::{NodeMutex, Sharded, shard_of};
@@ -209,14 +208,6 @@ impl Subscribers {
             None => self.send_locally(connection, event),
             Some((node, connection)) => self.peers.respond_soon(node, connection, event),
         }
-    }
-    /// Answers a request of a local connection.
-    pub(crate) fn send_error(&self, connection: ConnectionId, id: u32, error: RequestError) {
-        self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::error(id, error) });
-    }
-    /// Answers a request that `node` forwarded.
-    pub(crate) fn send_error_to_node(&self, node: NodeId, token: u64, error: &RequestError) {
-        self.peers.send_bytes(node, error.encode_for_peer(token));
     }
     pub fn close(&self, connection: ConnectionId, code: CloseCode) {
         self.worker_queue(connection).push(WorkerCommand::Close { connection, code });

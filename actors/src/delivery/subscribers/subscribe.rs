@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::access::{RoomAccess, ViewerPolicy};
+use schema::error::RequestError;
 use schema::limits::RESUME_ROOM_EVENTS_MAX;
-use schema::server::Refusal;
 use schema::viewer::SubscriptionStart;
 use schema::{ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 use tokio::time::Instant;
@@ -19,7 +19,6 @@ use super::join::PendingJoin;
 use super::loads::read_summary;
 use super::window::{RECENT_MESSAGES, Window};
 use crate::delivery::worker_queue::{Lease, ViewerCommand, WorkerCommand};
-use crate::error::code_of;
 use crate::history::{Confirmation, Reader, View};
 
 const CONFIRMATION_TTL: Duration = Duration::from_secs(1);
@@ -54,7 +53,7 @@ impl Subscribers {
         reader: &Reader,
         request: ViewerRequest,
         node: NodeInfo,
-    ) -> Result<SubscriptionStart, Refusal> {
+    ) -> Result<SubscriptionStart, RequestError> {
         let pending = self.start_join(request.room);
         let arrived = Instant::now();
         let new_audience = || Box::new(Audience::new(self, reader));
@@ -64,7 +63,7 @@ impl Subscribers {
         loop {
             match pending.try_start(request, checked_bans, arrived, node) {
                 Step::Started(start) => return Ok(start),
-                Step::Refused => return Err(Refusal::new(0, ErrorCode::NotFound)),
+                Step::Refused => return Err(ErrorCode::NotFound.into()),
                 Step::Permit(user, view, access, bans) => {
                     guard = None;
                     reader.permit_viewer(user, request.room, &view, access).await?;
@@ -74,7 +73,7 @@ impl Subscribers {
                 Step::Refresh(_) if guard.is_none() => guard = Some(refreshing.lock().await),
                 Step::Refresh(confirmation) => {
                     // Boxed, because many subscriptions wait and only one refreshes.
-                    Box::pin(pending.refresh(reader, confirmation)).await.map_err(|error| Refusal::new(0, code_of(error)))?;
+                    Box::pin(pending.refresh(reader, confirmation)).await?;
                 }
             }
         }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use cluster::NodeId;
 use schema::client::{RequestHeader, RoomCommand};
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::{Cmid, ConnectionId, ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, ServerEvent, SlotId, UserId, rest};
 use store::Appended;
 use store::op::Op;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use futures_util::FutureExt;
 use schema::client::Watch;
-use schema::server::Refusal;
+use schema::error::ErrorEvent;
 use schema::{ClientEvent, ErrorCode};
 use tokio::time::Instant;
 
@@ -51,7 +51,7 @@ impl Run {
         Ok(())
     }
 
-    fn on_response(&mut self, id: u32, refused: Option<Refusal>) -> Result<(), String> {
+    fn on_response(&mut self, id: u32, refused: Option<ErrorEvent>) -> Result<(), String> {
         let Some((user_index, (node, _), update)) = self.pending.remove(&id) else { return Ok(()) };
         let Some(refusal) = refused else {
             self.record(format!("{user_index} got the acknowledgement of {update:?}"));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use actors::worker_queue::{EncodedEvent, WorkerCommand};
-use schema::server::Refusal;
+use schema::error::ErrorEvent;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, UserId};
 
 use super::client_state::ClientState;
@@ -71,7 +71,7 @@ fn durable(event: &ServerEvent) -> &[Event] {
 /// Something that a client receives and the test must react to.
 pub enum ClientSignal {
     Synced(u32),
-    Response { id: u32, refused: Option<Refusal> },
+    Response { id: u32, refused: Option<ErrorEvent> },
     Closed(u32),
 }
 

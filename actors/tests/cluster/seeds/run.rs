@@ -6,7 +6,7 @@ use std::time::Duration;
 use actors::Config;
 use cluster::NodeId;
 use schema::client::RoomCommand;
-use schema::server::Refusal;
+use schema::error::RequestError;
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -38,7 +38,7 @@ pub struct Run {
     pub users: Vec<SimUser>,
     /// User 0 has created them all. The first always has all users, so that they see each other's presence.
     pub rooms: Vec<RoomId>,
-    pub connects: Vec<(NodeId, u32, JoinHandle<Result<(), Refusal>>)>,
+    pub connects: Vec<(NodeId, u32, JoinHandle<Result<(), RequestError>>)>,
     /// Each with its node and user. The result is whether it succeeded.
     pub rest_calls: Vec<(NodeId, usize, Update, JoinHandle<bool>)>,
     pub membership_changes: Vec<(NodeId, JoinHandle<()>)>,

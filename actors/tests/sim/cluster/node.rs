@@ -157,7 +157,7 @@ impl Node {
             Outcome::Committed { seq, ordinal, at } => peer::Outcome::Committed(rest::Committed { room, cmid, seq, ordinal, at }),
             // The entry node still holds the request and resends it.
             Outcome::Refused(refused) if refused.code == ErrorCode::Unavailable => peer::Outcome::Moved,
-            Outcome::Refused(refused) => peer::Outcome::Refused(refused.refusal(0)),
+            Outcome::Refused(refused) => peer::Outcome::Refused(refused.into_event(0)),
         };
         self.send(node, &PeerMessage::Outcomes { outcomes: vec![(token, outcome)] });
     }

@@ -1,12 +1,12 @@
 //! Lists the files of messages in the room's folder, so that they are synced and can get new versions.
 
+use schema::error::RequestError;
 use schema::record::FileRecord;
 use schema::wire::to_msgpack;
 use schema::{Event, EventBody, RoomId};
 
 use super::history::SHARD_BYTES_MAX;
 use super::{path, shard_of};
-use crate::Error;
 use crate::files::Files;
 
 /// Leaves most of the folder to the files that members put there themselves.
@@ -14,7 +14,7 @@ const FILL_BYTES_MAX: usize = SHARD_BYTES_MAX / 4;
 
 impl Files {
     /// Must follow `attach`, which decides whether the message may carry each file.
-    pub(in crate::files) async fn list_in_folder(&self, event: &Event) -> Result<(), Error> {
+    pub(in crate::files) async fn list_in_folder(&self, event: &Event) -> Result<(), RequestError> {
         let EventBody::Message(message) = &event.body else { return Ok(()) };
         if message.attachments.is_empty() || self.0.host.is_encrypted(event.room).await? {
             return Ok(());
@@ -36,7 +36,7 @@ impl Files {
     }
 
     /// Unrelated attachments often share a name, so none becomes a version of another.
-    async fn add_under_free_name(&self, room: RoomId, file: &FileRecord) -> Result<(), Error> {
+    async fn add_under_free_name(&self, room: RoomId, file: &FileRecord) -> Result<(), RequestError> {
         let plain = format!("{}{}", path::ATTACHMENTS, file.name);
         let distinct = format!(" ({})", &file.id.to_string()[..8]);
         for suffix in ["", distinct.as_str()] {

@@ -1,10 +1,9 @@
 //! Pure. Changes the version lists of one shard.
 
+use schema::error::RequestError;
 use schema::record::{FolderShard, StoredFileVersion};
 use schema::wire::to_msgpack;
 use schema::{ErrorCode, FileId};
-
-use crate::Error;
 
 const VERSIONS_MAX: usize = 100;
 /// Deletions are always accepted and can double this, which still fits in a row.
@@ -16,17 +15,20 @@ pub fn append(
     path: &str,
     version: &StoredFileVersion,
     replaces: Option<FileId>,
-) -> Result<StoredFileVersion, Error> {
+) -> Result<StoredFileVersion, RequestError> {
     let latest = shard.paths.get(path).and_then(|versions| versions.last());
     let current = latest.and_then(|latest| latest.file);
     if current == version.file {
         return Ok(latest.ok_or(ErrorCode::NotFound)?.clone());
     }
     if current != replaces {
-        return Err(Error::new(ErrorCode::NameTaken, "the path's current file is not `replaces`; read its versions again"));
+        return Err(RequestError::new(ErrorCode::NameTaken, "the path's current file is not `replaces`; read its versions again"));
     }
     if version.file.is_some() && to_msgpack(&*shard).len() > SHARD_BYTES_MAX {
-        return Err(Error::new(ErrorCode::TooLong, "the room's folder is full; permanently remove deleted files or earlier versions"));
+        return Err(RequestError::new(
+            ErrorCode::TooLong,
+            "the room's folder is full; permanently remove deleted files or earlier versions",
+        ));
     }
     let added = StoredFileVersion { number: latest.map_or(1, |latest| latest.number + 1), ..version.clone() };
     let versions = shard.paths.entry(path.to_owned()).or_default();

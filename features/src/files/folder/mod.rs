@@ -9,6 +9,7 @@ pub mod path;
 mod references;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{FileRecord, FolderRevision, FolderShard, Installation, Record, StoredFileVersion};
 use schema::rest::{AddFileVersion, FileVersion, FolderPage, FolderStatus};
@@ -17,8 +18,8 @@ use sha2::{Digest, Sha256};
 use store::{Expect, Range, RecordsExt};
 
 use super::Files;
+use crate::now_ms;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 const SHARDS_PER_READ: usize = 16;
 /// A page ends with the read that reaches this many paths.
@@ -28,21 +29,21 @@ const SIGNAL: &str = "folder";
 
 impl Files {
     /// Paths and content would be readable by the server, so nothing is added once a room is encrypted.
-    pub async fn require_folder(&self, room: RoomId) -> Result<(), Error> {
+    pub async fn require_folder(&self, room: RoomId) -> Result<(), RequestError> {
         if self.0.host.is_encrypted(room).await? {
-            return Err(Error::new(ErrorCode::Forbidden, "file versions and sync are unavailable in end-to-end encrypted rooms"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "file versions and sync are unavailable in end-to-end encrypted rooms"));
         }
         self.storage().map(drop)
     }
 
-    pub async fn folder_status(&self, room: RoomId) -> Result<FolderStatus, Error> {
+    pub async fn folder_status(&self, room: RoomId) -> Result<FolderStatus, RequestError> {
         self.require_folder(room).await?;
         let row = rows::load(&self.0.host, FolderRevision { room, revision: 0 }).await?;
         let installation = rows::get::<Installation>(&self.0.host, Installation::key_of()).await?.ok_or(ErrorCode::Unavailable)?;
         Ok(FolderStatus { revision: format!("{:x}", row.revision), installation: installation.id })
     }
 
-    pub async fn folder_page(&self, room: RoomId, first_shard: u8) -> Result<FolderPage, Error> {
+    pub async fn folder_page(&self, room: RoomId, first_shard: u8) -> Result<FolderPage, RequestError> {
         let mut files = Vec::new();
         let mut next = Some(first_shard);
         while let Some(first) = next.filter(|_| files.len() < PAGE_PATHS) {
@@ -56,17 +57,18 @@ impl Files {
     }
 
     /// Newest first.
-    pub async fn versions(&self, room: RoomId, path: &str) -> Result<Vec<FileVersion>, Error> {
+    pub async fn versions(&self, room: RoomId, path: &str) -> Result<Vec<FileVersion>, RequestError> {
         let path = path::normalize(path)?;
         let versions = self.shard(room, shard_of(room, &path)).await?.paths.remove(&path).ok_or(ErrorCode::NotFound)?;
         Ok(versions.iter().rev().map(|version| describe(&path, version)).collect())
     }
 
     /// Checks that the user may use the file, or delete the path.
-    pub async fn add_version(&self, user: UserId, room: RoomId, request: AddFileVersion) -> Result<FileVersion, Error> {
+    pub async fn add_version(&self, user: UserId, room: RoomId, request: AddFileVersion) -> Result<FileVersion, RequestError> {
         let path = path::normalize(&request.path)?;
         let is_usable = |file: &FileRecord| file.room == Some(room) && (!file.versions.is_empty() || (file.exact && file.owner == user));
-        let unusable = || Error::new(ErrorCode::NotFound, "`file` must be your own `exact` upload to this room, or a file in its folder");
+        let unusable =
+            || RequestError::new(ErrorCode::NotFound, "`file` must be your own `exact` upload to this room, or a file in its folder");
         let file = match request.file {
             Some(id) => {
                 self.require_folder(room).await?;
@@ -90,11 +92,11 @@ impl Files {
     }
 
     /// Permanently removes one earlier version, or all of them. Checks that the user added them or is a moderator.
-    pub async fn purge_versions(&self, user: UserId, room: RoomId, path: &str, only: Option<u64>) -> Result<(), Error> {
+    pub async fn purge_versions(&self, user: UserId, room: RoomId, path: &str, only: Option<u64>) -> Result<(), RequestError> {
         let mut earlier = self.versions(room, path).await?;
         let latest = earlier.remove(0);
         if only == Some(latest.id) {
-            return Err(Error::new(ErrorCode::Forbidden, "this is the current version; replace or delete the file first"));
+            return Err(RequestError::new(ErrorCode::Forbidden, "this is the current version; replace or delete the file first"));
         }
         earlier.retain(|version| only.is_none_or(|id| id == version.id));
         let own = earlier.iter().all(|version| version.user == user || version.file.is_none());
@@ -106,7 +108,7 @@ impl Files {
         self.release_dropped(shard).await
     }
 
-    pub(super) async fn clear_folder(&self, room: RoomId) -> Result<(), Error> {
+    pub(super) async fn clear_folder(&self, room: RoomId) -> Result<(), RequestError> {
         let mut next = Some(0);
         while let Some(first) = next {
             let shards;
@@ -126,7 +128,7 @@ impl Files {
         path: &str,
         file: Option<&FileRecord>,
         replaces: Option<FileId>,
-    ) -> Result<StoredFileVersion, Error> {
+    ) -> Result<StoredFileVersion, RequestError> {
         boxed(async move {
             let shard = shard_of(room, path);
             let size = file.map_or(0, FileRecord::size);
@@ -160,7 +162,7 @@ impl Files {
         room: RoomId,
         shard: u8,
         change: impl Fn(&mut FolderShard) + Send,
-    ) -> Result<(FolderShard, FolderShard), Error> {
+    ) -> Result<(FolderShard, FolderShard), RequestError> {
         let (before, after) = self.modify(FolderShard::empty(room, shard), change).await?;
         if before.paths != after.paths {
             let revision = FolderRevision { room, revision: rand::random() };
@@ -169,12 +171,12 @@ impl Files {
         Ok((before, after))
     }
 
-    async fn shard(&self, room: RoomId, shard: u8) -> Result<FolderShard, Error> {
+    async fn shard(&self, room: RoomId, shard: u8) -> Result<FolderShard, RequestError> {
         Ok(rows::load(&self.0.host, FolderShard::empty(room, shard)).await?)
     }
 
     /// Some of the stored shards, and where to continue.
-    async fn shards_from(&self, room: RoomId, first: u8) -> Result<(Vec<FolderShard>, Option<u8>), Error> {
+    async fn shards_from(&self, room: RoomId, first: u8) -> Result<(Vec<FolderShard>, Option<u8>), RequestError> {
         let range = Range::all(FolderShard::empty(room, 0).key(), SHARDS_PER_READ).from(vec![first]);
         let rows = self.0.host.records().list::<FolderShard>(range).await?;
         let next = rows.get(SHARDS_PER_READ - 1).and_then(|(last, _)| last.shard.checked_add(1));

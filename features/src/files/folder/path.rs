@@ -1,9 +1,8 @@
 //! Pure. The rules for paths in a room's folder, shared by the server and the sync client.
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 use unicode_normalization::UnicodeNormalization;
-
-use crate::Error;
 
 /// Where the files of messages appear.
 pub const ATTACHMENTS: &str = "Attachments/";
@@ -15,7 +14,7 @@ const NAME_BYTES_MAX: usize = 255;
 const EXTENSION_BYTES_MAX: usize = 16;
 
 /// Returns the path in NFC. Joined to a directory, the result never leaves that directory.
-pub fn normalize(path: &str) -> Result<String, Error> {
+pub fn normalize(path: &str) -> Result<String, RequestError> {
     let path: String = path.nfc().collect();
     let rule = if path.len() > PATH_BYTES_MAX || path.split('/').any(|name| name.len() > NAME_BYTES_MAX) {
         "must have at most 2048 bytes, and 255 in each name"
@@ -28,7 +27,7 @@ pub fn normalize(path: &str) -> Result<String, Error> {
     } else {
         return Ok(path);
     };
-    Err(Error::new(ErrorCode::BadRequest, format!("the path {rule}")))
+    Err(RequestError::new(ErrorCode::BadRequest, format!("the path {rule}")))
 }
 
 pub fn file_name(path: &str) -> &str {

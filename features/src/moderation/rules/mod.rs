@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::rest::{ModerationRule, RuleKind};
 use sha2::{Digest, Sha256};
 use store::memory::{Bounds, Cache};
@@ -30,7 +31,6 @@ use self::links::Links;
 use self::profanity::Profanity;
 use self::text::{TextMatcher, normalize, without_formatting, without_ids};
 pub(super) use self::validate::TIMEOUT_SECONDS_MAX;
-use crate::Error;
 use crate::platform::host::Meter;
 
 /// The most work that a room does inline, as bytes of text times pattern complexity: a few milliseconds in the worst case.
@@ -74,11 +74,11 @@ impl RuleSet {
     }
 
     /// `bytes_max` limits [`Self::compiled_bytes`].
-    pub(super) async fn compile_in_background(rules: Vec<ModerationRule>, bytes_max: usize) -> Result<Arc<Self>, Error> {
+    pub(super) async fn compile_in_background(rules: Vec<ModerationRule>, bytes_max: usize) -> Result<Arc<Self>, RequestError> {
         // Stored rules have no limit. They are compiled for everyone, and must not wait for the turn of the user who needs them first.
         let meter = if bytes_max == usize::MAX { Meter::default() } else { Meter::exclusive().await };
         let compiled = run_blocking(&COMPILATIONS, meter, move || Self::compile_within(rules, bytes_max)).await?;
-        compiled.map(Arc::new).map_err(|detail| Error::new(ErrorCode::BadRequest, detail))
+        compiled.map(Arc::new).map_err(|detail| RequestError::new(ErrorCode::BadRequest, detail))
     }
 
     /// The size of the compiled patterns and word lists, which other scopes may share.
@@ -101,7 +101,7 @@ impl RuleSet {
         self.scan_within(text, INLINE_WORK_MAX).or_else(|| SCANNED.get(&(self.id, digest(text))))
     }
 
-    pub(super) async fn scan_in_background(self: Arc<Self>, text: String) -> Result<(), Error> {
+    pub(super) async fn scan_in_background(self: Arc<Self>, text: String) -> Result<(), RequestError> {
         run_blocking(&SCANS, Meter::default(), move || SCANNED.insert((self.id, digest(&text)), self.scan(&text))).await
     }
 
@@ -143,7 +143,7 @@ pub(super) async fn run_blocking<T: Send + 'static>(
     permits: &'static Semaphore,
     meter: Meter,
     work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Error> {
+) -> Result<T, RequestError> {
     let permit = permits.acquire().await;
     let task = tokio::task::spawn_blocking(move || {
         let _permit = permit;

@@ -6,11 +6,10 @@ pub(crate) use actors::restrictions::{Concealed, Explanation, Load, RestrictionS
 pub(crate) use actors::room::policy::{Candidate, Policy, Ruling};
 use schema::access::RoomAccess;
 use schema::authz::Action;
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Host, View};
-use crate::Error;
 
 impl Host {
     pub(crate) fn set_policy(&self, policy: Weak<dyn Policy>) {
@@ -18,13 +17,8 @@ impl Host {
     }
 
     /// Decides whether the user may perform the action in the room, given roles, sanctions, blocks and posting limits.
-    pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
-        Ok(self.decide(user, room, action).await?)
-    }
-
-    /// Like [`Self::permit`], with the reason.
-    pub(crate) async fn decide(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
-        self.node.decide(user, room, action).await
+    pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
+        self.node.permit(user, room, action).await
     }
 
     /// Like [`Self::permit`], with the error code alone.
@@ -45,7 +39,7 @@ impl Host {
         view: &View,
         access: RoomAccess,
         action: Action,
-    ) -> Result<(), Error> {
+    ) -> Result<(), RequestError> {
         Ok(self.node.reader().decide_for_viewer(user, room, view, access, action).await?)
     }
 

@@ -5,29 +5,24 @@ use actors::{Destination, Submission};
 use anyhow::{Context, ensure};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Attachment;
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::rest::Committed;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 use uuid::Uuid;
 
-use super::{Host, Rejected};
+use super::Host;
 
 /// Deletions in flight. It leaves most of the room's queue to its members.
 const BATCH: usize = 32;
 
 /// Applies the limits that a room puts on a post.
-pub(crate) fn validate_content(text: &str, attachments: &[Attachment]) -> Result<(), crate::Error> {
-    validate_text(text).and_then(|()| validate_attachments(attachments)).map_err(|refused| crate::Error::new(refused.code, refused.reason))
+pub(crate) fn validate_content(text: &str, attachments: &[Attachment]) -> Result<(), RequestError> {
+    validate_text(text).and_then(|()| validate_attachments(attachments))
 }
 
 impl Host {
     /// Submits a command as `user`. `cmid` must be a UUIDv8; commands with the same one take effect once.
-    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, command: RoomCommand) -> Result<Committed, Rejected> {
-        self.request(user, room, cmid, command).await.map_err(|error| Rejected(error.into_refusal(0)))
-    }
-
-    /// Like [`Self::submit`], whose released error type has no field for the reason.
-    pub(crate) async fn request(&self, user: UserId, room: RoomId, cmid: Cmid, command: RoomCommand) -> Result<Committed, RequestError> {
+    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, command: RoomCommand) -> Result<Committed, RequestError> {
         let (submission, response) = Submission::new(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, command);
         self.pass_on(submission);
         response.await
@@ -69,11 +64,11 @@ impl Host {
     }
 
     /// Submits a command of the system user that the room refuses to repeat. Unlike `submit`, it stores no request key.
-    pub(crate) async fn submit_repeatable(&self, room: RoomId, command: RoomCommand) -> anyhow::Result<Result<Committed, Rejected>> {
+    pub(crate) async fn submit_repeatable(&self, room: RoomId, command: RoomCommand) -> anyhow::Result<Result<Committed, RequestError>> {
         let after = self.room(room).await?.context("the room does not exist")?.head;
         let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
         let result = self.submit_ordered(vec![(UserId::SYSTEM, order, command)]).await.pop().context("the room did not answer")?;
-        Ok(result.map_err(|error| Rejected(error.into_refusal(0))))
+        Ok(result)
     }
 
     async fn submit_deletions(&self, room: RoomId, targets: &[u64], deletion: impl Fn(u64) -> RoomCommand + Send) -> anyhow::Result<()> {
@@ -92,7 +87,7 @@ impl Host {
                         let remains = self.event_unchecked(room, target).await?.is_some_and(|event| event.body.is_message());
                         ensure!(!remains, "room {room} did not accept the deletion of message {target}");
                     }
-                    Err(error) => return Err(Rejected(error.into_refusal(0)).into()),
+                    Err(error) => return Err(error.into()),
                 }
             }
         }
@@ -100,15 +95,15 @@ impl Host {
     }
 
     /// Submits a command as the system user. Returns false if the room or the member is already gone.
-    pub(crate) async fn submit_if_present(&self, room: RoomId, command: RoomCommand) -> Result<bool, Rejected> {
+    pub(crate) async fn submit_if_present(&self, room: RoomId, command: RoomCommand) -> Result<bool, RequestError> {
         match self.submit_new(UserId::SYSTEM, room, command).await {
-            Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),
+            Err(refusal) if refusal.code == ErrorCode::NotFound => Ok(false),
             result => result.map(|_| true),
         }
     }
 
     /// Submits a command under a new id. Use it where repeating the command is harmless.
-    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, command: RoomCommand) -> Result<Committed, Rejected> {
+    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, command: RoomCommand) -> Result<Committed, RequestError> {
         self.submit(user, room, Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes())), command).await
     }
 }

@@ -4,7 +4,6 @@ pub(crate) mod access;
 mod clock;
 mod cluster;
 mod commands;
-mod errors;
 mod floor;
 mod history;
 mod labels;
@@ -18,12 +17,10 @@ mod tenancies;
 mod users;
 mod views;
 
-use std::fmt;
 use std::sync::Arc;
 
 use actors::Node;
 pub(crate) use actors::clock::TOLERANCE_MS as CLOCK_TOLERANCE_MS;
-pub(crate) use actors::error::code_of;
 pub(crate) use actors::history::empty_if_damaged;
 pub(crate) use actors::node::RoomSelection;
 pub(crate) use actors::projector::author_spans;
@@ -36,7 +33,6 @@ pub use listing::Listing;
 pub(crate) use notices::{next_notice, take_revalidation};
 pub(crate) use on_behalf::SLOW_MODE_SERVICE;
 pub use rpc::{Caller, RoomService};
-use schema::server::Refusal;
 use store::Records;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
@@ -54,18 +50,6 @@ pub struct Host {
     pub(crate) tenancies: Arc<tenancies::Tenancies>,
     pub(crate) listing: Arc<Listing>,
 }
-
-/// A room's refusal of a command.
-#[derive(Debug)]
-pub struct Rejected(pub Refusal);
-
-impl fmt::Display for Rejected {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.0.code.text(), self.0.message)
-    }
-}
-
-impl std::error::Error for Rejected {}
 
 impl Host {
     pub fn new(node: Node) -> Self {

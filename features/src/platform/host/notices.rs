@@ -1,6 +1,7 @@
 //! Best-effort notices. A client refetches after a reconnect. Whatever a node keeps current with notices must also follow
 //! [`Host::revalidations`].
 
+use schema::error::RequestError;
 use schema::peer::Audience;
 use schema::{LoginId, RoomId, SlotId, UserId};
 use tokio::sync::{broadcast, watch};
@@ -110,8 +111,8 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+    use crate::now_ms;
     use crate::platform::cache::{Cache, Source};
-    use crate::{Error, now_ms};
 
     /// Its value is the number of the load. The second load fails.
     struct Counting(AtomicU32);
@@ -126,7 +127,7 @@ mod tests {
             user.0.as_u128() == u128::from(*value)
         }
 
-        async fn load(&self, _host: &Host, _key: Uuid) -> Result<u32, Error> {
+        async fn load(&self, _host: &Host, _key: Uuid) -> Result<u32, RequestError> {
             match self.0.fetch_add(1, Ordering::Relaxed) {
                 2 => Err(ErrorCode::Unavailable.into()),
                 number => Ok(number),
@@ -165,7 +166,7 @@ mod tests {
         const TOPIC: &'static str = "failing";
         const RELOAD_AFTER_MS: u64 = 60_000;
 
-        async fn load(&self, _host: &Host, _key: Uuid) -> Result<(), Error> {
+        async fn load(&self, _host: &Host, _key: Uuid) -> Result<(), RequestError> {
             if self.0.fetch_add(1, Ordering::Relaxed) == 0 { Ok(()) } else { Err(ErrorCode::Unavailable.into()) }
         }
     }

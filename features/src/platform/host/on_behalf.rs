@@ -2,13 +2,12 @@
 
 use schema::authz::Action;
 use schema::client::RoomCommand;
+use schema::error::{Reason, RequestError};
 use schema::peer::RoomRpc;
-use schema::refusal::Reason;
 use schema::rest::Committed;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
 use super::Host;
-use crate::Error;
 
 /// The room service that starts a user's interval of slow mode for a `Cmid`, or refuses. Only the room's owner has the timers.
 pub(crate) const SLOW_MODE_SERVICE: &str = "slow_mode";
@@ -25,7 +24,7 @@ impl Host {
         room: RoomId,
         cmid: Cmid,
         command: RoomCommand,
-    ) -> Result<Committed, Error> {
+    ) -> Result<Committed, RequestError> {
         if user != UserId::SYSTEM
             && let Err(error) = Box::pin(self.apply_limits(user, action, room, cmid)).await
             // A retry must succeed, although a limit may apply by now.
@@ -36,20 +35,20 @@ impl Host {
         Ok(self.submit(UserId::SYSTEM, room, cmid, command).await?)
     }
 
-    async fn apply_limits(&self, user: UserId, action: Action, room: RoomId, cmid: Cmid) -> Result<(), Error> {
+    async fn apply_limits(&self, user: UserId, action: Action, room: RoomId, cmid: Cmid) -> Result<(), RequestError> {
         if action != Action::Post {
             return Ok(self.node.reader().decide_by_type(user, room, action).await?);
         }
         // Slow mode is the last restriction that is checked, and this node may not have the timers.
-        if let Err(error) = self.decide(user, room, action).await
+        if let Err(error) = self.permit(user, room, action).await
             && error.reason != Some(Reason::SlowMode)
         {
-            return Err(error.into());
+            return Err(error);
         }
         let data = serde_json::to_string(&cmid).map_err(|_| ErrorCode::Internal)?;
         match self.node.rpc(RoomRpc { room, user, from_client: false, service: SLOW_MODE_SERVICE.to_owned(), data }).await {
             // An owner that has no moderation lacks the service.
-            Err(refusal) if refusal.code != ErrorCode::NotFound => Err(Error::new(refusal.code, refusal.message)),
+            Err(error) if error.code != ErrorCode::NotFound => Err(error),
             _ => Ok(()),
         }
     }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use schema::authz::Action;
+use schema::error::RequestError;
 use schema::{ErrorCode, Event, Role, RoomId, UserId};
 
 use super::{Host, View};
-use crate::Error;
 
 /// A room that a caller may read. The permission is decided once, so the value must not outlive its request.
 pub(crate) struct PermittedRoom<'a> {
@@ -16,19 +16,19 @@ pub(crate) struct PermittedRoom<'a> {
 
 impl Host {
     /// Errors: `NotFound`, whether the room is missing or hidden from the user.
-    pub(crate) async fn room_for(&self, user: UserId, room: RoomId) -> Result<PermittedRoom<'_>, Error> {
+    pub(crate) async fn room_for(&self, user: UserId, room: RoomId) -> Result<PermittedRoom<'_>, RequestError> {
         self.permit(user, room, Action::Read).await?;
         Ok(PermittedRoom { host: self, room })
     }
 
     /// Like [`Self::room_for`], with `None` for a room that the user may not read.
-    pub(crate) async fn try_room_for(&self, user: UserId, room: RoomId) -> Result<Option<PermittedRoom<'_>>, Error> {
+    pub(crate) async fn try_room_for(&self, user: UserId, room: RoomId) -> Result<Option<PermittedRoom<'_>>, RequestError> {
         Ok(self.may(user, room, Action::Read).await?.then_some(PermittedRoom { host: self, room }))
     }
 }
 
 impl PermittedRoom<'_> {
-    pub async fn view(&self) -> Result<View, Error> {
+    pub async fn view(&self) -> Result<View, RequestError> {
         Ok(self.host.room(self.room).await?.ok_or(ErrorCode::NotFound)?)
     }
 

@@ -2,6 +2,7 @@
 
 use schema::access::{RoomAccess, ViewerSettings};
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::{Cmid, ErrorCode, Role, RoomId, UserId};
 use store::Error;
 use uuid::Uuid;
@@ -43,10 +44,10 @@ impl Host {
     }
 
     /// Saves the access as the system user.
-    pub(crate) async fn save_access(&self, room: RoomId, access: RoomAccess, settings: ViewerSettings) -> Result<(), crate::Error> {
+    pub(crate) async fn save_access(&self, room: RoomId, access: RoomAccess, settings: ViewerSettings) -> Result<(), RequestError> {
         let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
         let staged = self.node.reader().stage_viewer_settings(room, cmid, settings).await;
-        staged.map_err(|refused| crate::Error::new(refused.code, refused.reason))?;
+        staged?;
         self.submit(UserId::SYSTEM, room, cmid, RoomCommand::SetAccess(access)).await?;
         Ok(())
     }

@@ -2,14 +2,13 @@
 
 use std::sync::{Arc, Weak};
 
+use schema::error::RequestError;
 use schema::peer::RoomRpc;
-use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Host;
-use crate::Error;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Caller {
@@ -26,7 +25,8 @@ pub trait RoomService: Send + Sync + 'static {
     type Response: Serialize + DeserializeOwned + Send;
 
     /// The handler must authorise the caller. Requests run concurrently and are never cancelled.
-    fn handle(self: Arc<Self>, caller: Caller, request: Self::Request) -> impl Future<Output = Result<Self::Response, Error>> + Send;
+    fn handle(self: Arc<Self>, caller: Caller, request: Self::Request)
+    -> impl Future<Output = Result<Self::Response, RequestError>> + Send;
 }
 
 impl Host {
@@ -37,19 +37,18 @@ impl Host {
     }
 
     /// Runs the request on the room's owner node, at most once. After `Unavailable` the outcome is unknown.
-    pub async fn rpc<S: RoomService>(&self, user: UserId, room: RoomId, request: &S::Request) -> Result<S::Response, Error> {
+    pub async fn rpc<S: RoomService>(&self, user: UserId, room: RoomId, request: &S::Request) -> Result<S::Response, RequestError> {
         let data = serde_json::to_string(request).map_err(|_| ErrorCode::Internal)?;
         let request = RoomRpc { room, user, from_client: false, service: S::NAME.to_owned(), data };
-        let response = self.node.rpc(request).await.map_err(|refusal| Error::new(refusal.code, refusal.message))?;
+        let response = self.node.rpc(request).await?;
         schema::wire::from_json(response.as_bytes()).map_err(|_| ErrorCode::Internal.into())
     }
 }
 
-async fn dispatch<S: RoomService>(service: Weak<S>, request: RoomRpc) -> Result<String, Refusal> {
-    let refusal = |code: ErrorCode, message: String| Refusal { message, ..Refusal::new(0, code) };
-    let service = service.upgrade().ok_or_else(|| Refusal::new(0, ErrorCode::Unavailable))?;
+async fn dispatch<S: RoomService>(service: Weak<S>, request: RoomRpc) -> Result<String, RequestError> {
+    let service = service.upgrade().ok_or(ErrorCode::Unavailable)?;
     let caller = Caller { room: request.room, user: request.user, from_client: request.from_client };
-    let request = serde_json::from_str(&request.data).map_err(|error| refusal(ErrorCode::BadRequest, format!("field `data`: {error}")))?;
-    let response = service.handle(caller, request).await.map_err(|error| refusal(error.code, error.detail))?;
-    serde_json::to_string(&response).map_err(|_| Refusal::new(0, ErrorCode::Internal))
+    let request = serde_json::from_str(&request.data).map_err(|error| RequestError::bad_request(format!("field `data`: {error}")))?;
+    let response = service.handle(caller, request).await?;
+    serde_json::to_string(&response).map_err(|_| RequestError::from(ErrorCode::Internal))
 }

@@ -17,11 +17,11 @@ use quick_cache::sync::Cache;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Method, RequestBuilder, Response, header};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use url::{Host, Url};
 
-use crate::Error;
 pub(crate) use oauth::AccessToken;
 pub use policy::Policy;
 pub(crate) use refusal::is_code;
@@ -85,13 +85,13 @@ impl Outbound {
     }
 
     /// Starts a request to a user-supplied URL, through the proxy if there is one. Errors: `BadRequest`, `Unavailable`.
-    pub async fn prepare(&self, method: Method, url: &str) -> Result<RequestBuilder, Error> {
+    pub async fn prepare(&self, method: Method, url: &str) -> Result<RequestBuilder, RequestError> {
         let url = self.parse(url)?;
         if proxy_for(&url).is_some() { Box::pin(self.through_proxy(method, url)).await } else { Ok(self.direct().request(method, url)) }
     }
 
     /// Like `prepare`, but never uses a proxy.
-    pub fn request(&self, method: Method, url: &str) -> Result<RequestBuilder, Error> {
+    pub fn request(&self, method: Method, url: &str) -> Result<RequestBuilder, RequestError> {
         let url = self.parse(url)?;
         Ok(self.direct().request(method, url))
     }
@@ -102,17 +102,17 @@ impl Outbound {
     }
 
     /// Fetches a user-supplied URL, applying the policy to each redirect.
-    pub async fn get_following(&self, url: &str) -> Result<Response, Error> {
+    pub async fn get_following(&self, url: &str) -> Result<Response, RequestError> {
         self.get_with_timeout(url, TIMEOUT).await
     }
 
     /// Like `get_following`, with another timeout.
-    pub async fn get_with_timeout(&self, url: &str, timeout: Duration) -> Result<Response, Error> {
+    pub async fn get_with_timeout(&self, url: &str, timeout: Duration) -> Result<Response, RequestError> {
         Ok(self.follow(url, "*/*", timeout).await?.1)
     }
 
     /// Also returns the final URL, because the response's own may have an address in place of the host name.
-    pub(crate) async fn follow(&self, url: &str, accept: &str, timeout: Duration) -> Result<(Url, Response), Error> {
+    pub(crate) async fn follow(&self, url: &str, accept: &str, timeout: Duration) -> Result<(Url, Response), RequestError> {
         let mut url = self.parse(url)?;
         for _ in 0..=REDIRECTS_MAX {
             let request = self.prepare(Method::GET, url.as_str()).await?.header(header::ACCEPT, accept);
@@ -126,10 +126,10 @@ impl Outbound {
     }
 
     /// Validates a user-supplied URL without connecting to it.
-    pub async fn check(&self, url: &str) -> Result<(), Error> {
+    pub async fn check(&self, url: &str) -> Result<(), RequestError> {
         let url = self.parse(url)?;
         if proxy_for(&url).is_some() {
-            self.approve(&url).await.map_err(|error| invalid(&error.detail))?;
+            self.approve(&url).await.map_err(|error| invalid(&error.message))?;
         } else if let Some(name) = url.domain() {
             resolve(&self.0.policy, name).await?;
         }
@@ -137,7 +137,7 @@ impl Outbound {
     }
 
     /// Checks address literals here, since they never reach the resolver.
-    pub(crate) fn parse(&self, url: &str) -> Result<Url, Error> {
+    pub(crate) fn parse(&self, url: &str) -> Result<Url, RequestError> {
         let url = Url::parse(url).ok().filter(|parsed| url.len() <= URL_BYTES_MAX && matches!(parsed.scheme(), "http" | "https"));
         let url = url.ok_or_else(|| invalid("expected an http or https URL of at most 2048 bytes"))?;
         let is_allowed = match url.host() {
@@ -171,7 +171,7 @@ async fn look_up(name: &str) -> Vec<IpAddr> {
     found.into_iter().flatten().map(|address| address.ip()).collect()
 }
 
-async fn resolve(policy: &Policy, name: &str) -> Result<Vec<SocketAddr>, Error> {
+async fn resolve(policy: &Policy, name: &str) -> Result<Vec<SocketAddr>, RequestError> {
     let found = look_up(name).await;
     if found.is_empty() {
         return Err(invalid("the URL's host name does not resolve"));
@@ -181,11 +181,11 @@ async fn resolve(policy: &Policy, name: &str) -> Result<Vec<SocketAddr>, Error> 
 }
 
 /// Reads a response body. Errors: `TooLong` as soon as it exceeds `max` bytes, `Unavailable`.
-pub async fn read_limited(mut response: Response, max: usize) -> Result<Bytes, Error> {
+pub async fn read_limited(mut response: Response, max: usize) -> Result<Bytes, RequestError> {
     let mut body = BytesMut::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
         if body.len() + chunk.len() > max {
-            return Err(Error::new(ErrorCode::TooLong, format!("the response exceeds {max} bytes")));
+            return Err(RequestError::new(ErrorCode::TooLong, format!("the response exceeds {max} bytes")));
         }
         body.extend_from_slice(&chunk);
     }
@@ -219,14 +219,14 @@ pub(crate) fn describe_to_user(error: &reqwest::Error) -> String {
     "cannot connect through the proxy; the server log has the reason".to_owned()
 }
 
-fn failed(error: reqwest::Error) -> Error {
-    Error::new(ErrorCode::Unavailable, describe_to_user(&error))
+fn failed(error: reqwest::Error) -> RequestError {
+    RequestError::new(ErrorCode::Unavailable, describe_to_user(&error))
 }
 
-fn invalid(detail: &str) -> Error {
-    Error::new(ErrorCode::BadRequest, detail)
+fn invalid(detail: &str) -> RequestError {
+    RequestError::new(ErrorCode::BadRequest, detail)
 }
 
-fn not_allowed() -> Error {
+fn not_allowed() -> RequestError {
     invalid("the URL's address is not allowed; an operator can add its network to `outbound.allow` (`previews.allow` for link previews)")
 }

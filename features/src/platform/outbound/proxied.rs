@@ -8,17 +8,17 @@ use std::time::Duration;
 
 use reqwest::{Method, RequestBuilder, header};
 use schema::ErrorCode;
+use schema::error::RequestError;
 use tokio::time::Instant;
 use url::{Position, Url};
 
 use super::{Outbound, Policy, look_up, not_allowed};
-use crate::Error;
 
 /// A request on a pooled connection should not wait for DNS.
 const LOOKUP_LIFETIME: Duration = Duration::from_secs(30);
 
 impl Outbound {
-    pub(super) async fn through_proxy(&self, method: Method, mut url: Url) -> Result<RequestBuilder, Error> {
+    pub(super) async fn through_proxy(&self, method: Method, mut url: Url) -> Result<RequestBuilder, RequestError> {
         let Some(address) = self.approve(&url).await?.filter(|_| url.scheme() == "http") else {
             return Ok(self.trusted().request(method, url));
         };
@@ -28,7 +28,7 @@ impl Outbound {
     }
 
     /// Returns the address to insist on, if any.
-    pub(super) async fn approve(&self, url: &Url) -> Result<Option<IpAddr>, Error> {
+    pub(super) async fn approve(&self, url: &Url) -> Result<Option<IpAddr>, RequestError> {
         let Some(name) = url.domain() else { return Ok(None) };
         let addresses = match self.0.lookups.get(name).filter(|(at, _)| at.elapsed() < LOOKUP_LIFETIME) {
             Some((_, addresses)) => addresses,
@@ -43,7 +43,7 @@ impl Outbound {
 }
 
 /// The proxy may choose any of a name's addresses, so all must be allowed.
-fn decide(policy: &Policy, trusts_proxy: bool, addresses: &[IpAddr]) -> Result<Option<IpAddr>, Error> {
+fn decide(policy: &Policy, trusts_proxy: bool, addresses: &[IpAddr]) -> Result<Option<IpAddr>, RequestError> {
     if !addresses.iter().all(|address| policy.allows(*address)) {
         return Err(not_allowed());
     }
@@ -51,7 +51,8 @@ fn decide(policy: &Policy, trusts_proxy: bool, addresses: &[IpAddr]) -> Result<O
         return Ok(None);
     }
     let unresolved = "the URL's host name does not resolve on this node; if only the proxy resolves names, set `outbound.trust_proxy`";
-    let address = addresses.iter().min_by_key(|address| address.is_ipv6()).ok_or_else(|| Error::new(ErrorCode::Unavailable, unresolved))?;
+    let address =
+        addresses.iter().min_by_key(|address| address.is_ipv6()).ok_or_else(|| RequestError::new(ErrorCode::Unavailable, unresolved))?;
     Ok(Some(*address))
 }
 

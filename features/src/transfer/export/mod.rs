@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use anyhow::Context as _;
 use schema::authz::Action;
 use schema::content::Attachment;
+use schema::error::RequestError;
 use schema::fold::RoomFold;
 use schema::record::{FileRecord, FileState};
 use schema::rest::Page;
@@ -15,7 +16,6 @@ use store::RecordsExt;
 
 use super::context::Context;
 use super::model::{ARCHIVE_VERSION, Author, File, Item, MANIFEST, Message, ROOM_TYPES, Room};
-use crate::Error;
 use crate::moderation::room_types;
 use crate::platform::host::{Host, View, empty_if_damaged};
 use crate::platform::zip::{Sender, ZipStream};
@@ -23,7 +23,7 @@ use crate::tenants::Tenants;
 use html::PAGE_EVENTS;
 
 /// The room, followed by its channels if it is a workspace.
-pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<Vec<RoomId>, Error> {
+pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<Vec<RoomId>, RequestError> {
     if let Some(reader) = reader {
         host.authorize(reader, room, Action::Export).await?;
     }
@@ -113,7 +113,7 @@ impl Archive<'_> {
         let mut opening = Some(Item::Room(room));
         for page in 0..pages {
             if let Some(reader) = self.reader {
-                self.cx.host.authorize(reader, id, Action::Export).await.map_err(Error::from)?;
+                self.cx.host.authorize(reader, id, Action::Export).await.map_err(RequestError::from)?;
             }
             let messages = self.messages(id, page * PAGE_EVENTS + 1, head.min((page + 1) * PAGE_EVENTS)).await?;
             let name = format!("{folder}/{}", html::page_name(page));

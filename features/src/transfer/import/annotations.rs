@@ -83,7 +83,7 @@ impl Annotations {
                 (Ok(()), _) => {}
                 (Err(refused), command) => {
                     let what = if matches!(command, RoomCommand::ImportEdit { .. }) { "edit mark" } else { "reaction or pin" };
-                    run.report.skip(&format!("{what}: {}", refused.0.message), &format!("in room {}", room.id));
+                    run.report.skip(&format!("{what}: {}", refused.message), &format!("in room {}", room.id));
                 }
             }
         }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use futures_util::{StreamExt, stream};
 use schema::client::RoomCommand;
 use schema::content::Thread;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::rest::BatchResult;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -16,9 +17,8 @@ use tokio::time::{Instant, timeout_at};
 use super::finish;
 use super::open_targets::OpenTargets;
 use super::target::{BATCH, Command, Target};
-use crate::Error;
 use crate::platform::batches::in_batches;
-use crate::platform::host::{Rejected, reference_to};
+use crate::platform::host::reference_to;
 use crate::retention::Retention;
 use crate::server_api::batch::result_of;
 use crate::transfer::context::Context;
@@ -50,7 +50,7 @@ impl ImportedMessage {
 }
 
 /// The message's seq, or `None` if it had expired.
-type Outcome = Result<Option<u64>, Error>;
+type Outcome = Result<Option<u64>, RequestError>;
 
 enum Step {
     Submit,
@@ -68,11 +68,11 @@ struct Expiry {
 
 impl Expiry {
     /// `now` is the checked time. Without it, a repeat would append the messages that were skipped before, after newer ones.
-    fn new(lifetime: Option<u64>, now: Option<u64>, queue: &[ImportedMessage]) -> Result<Self, Error> {
+    fn new(lifetime: Option<u64>, now: Option<u64>, queue: &[ImportedMessage]) -> Result<Self, RequestError> {
         let cutoff = match (lifetime, now) {
             (None, _) => None,
             (Some(lifetime), Some(now)) => Some(now.saturating_sub(lifetime)),
-            (Some(_), None) => return Err(Error::new(ErrorCode::Unavailable, CLOCK_UNCONFIRMED)),
+            (Some(_), None) => return Err(RequestError::new(ErrorCode::Unavailable, CLOCK_UNCONFIRMED)),
         };
         let current = queue.iter().filter(|imported| Some(imported.sent_at()) > cutoff).map(|imported| imported.id).collect();
         Ok(Self { cutoff, current })
@@ -125,7 +125,7 @@ async fn append_to_room(
     let mut outcomes = Vec::with_capacity(queue.len());
     let stopped = match timeout_at(deadline, append_all(cx, &mut target, queue, &mut outcomes)).await {
         Ok(result) => result.err().map(api_error),
-        Err(_) => Some(Error::new(ErrorCode::Unavailable, "not completed within the batch's time limit; send it again")),
+        Err(_) => Some(RequestError::new(ErrorCode::Unavailable, "not completed within the batch's time limit; send it again")),
     };
     if outcomes.iter().any(|outcome| matches!(outcome, Ok(Some(_))))
         && let Err(error) = mark_read(cx, &mut target).await
@@ -144,7 +144,7 @@ async fn append_to_room(
 async fn append_all(cx: &Context, target: &mut Target, queue: &[ImportedMessage], outcomes: &mut Vec<Outcome>) -> anyhow::Result<()> {
     target.catch_up().await?;
     if target.head == 0 || target.is_deleted {
-        return Err(Error::from(ErrorCode::NotFound).into());
+        return Err(RequestError::from(ErrorCode::NotFound).into());
     }
     let lifetime = Retention::new(cx.host.clone()).lifetime_ms(target.id).await?;
     let expiry = Expiry::new(lifetime, cx.host.try_checked_ms(), queue)?;
@@ -192,9 +192,9 @@ async fn append_chunk(cx: &Context, target: &mut Target, chunk: &[ImportedMessag
     let mut outcomes = Vec::with_capacity(chunk.len());
     for (imported, step) in chunk.iter().zip(steps) {
         let result = match step {
-            Step::Submit => results.next().expect("each command has a result, up to the first refusal").map_err(Error::from),
+            Step::Submit => results.next().expect("each command has a result, up to the first refusal").map_err(RequestError::from),
             Step::Skip => Ok(()),
-            Step::Refuse(detail) => Err(Error::new(ErrorCode::NotFound, detail)),
+            Step::Refuse(detail) => Err(RequestError::new(ErrorCode::NotFound, detail)),
         };
         let seq = target.seq(imported.id)?;
         outcomes.push(result.map(|()| (seq > 0).then_some(seq)));
@@ -215,7 +215,7 @@ fn recognise(target: &mut Target, imported: &ImportedMessage) -> anyhow::Result<
 }
 
 /// Whether the author has uploaded every attachment to the room.
-async fn accept_files(cx: &Context, imported: &ImportedMessage) -> Result<bool, Error> {
+async fn accept_files(cx: &Context, imported: &ImportedMessage) -> Result<bool, RequestError> {
     let ImportedMessage { room, user, message, .. } = imported;
     for attachment in &message.attachments {
         if !cx.files.accept_imported(attachment.id, *room, *user, imported.sent_at()).await? {
@@ -262,13 +262,9 @@ async fn mark_read(cx: &Context, target: &mut Target) -> anyhow::Result<()> {
     finish::mark_read(&cx.host, target, view.head, view.ordinal, false).await
 }
 
-fn api_error(error: anyhow::Error) -> Error {
-    let error = match error.downcast::<Error>() {
+fn api_error(error: anyhow::Error) -> RequestError {
+    let error = match error.downcast::<RequestError>() {
         Ok(error) => return error,
-        Err(error) => error,
-    };
-    let error = match error.downcast::<Rejected>() {
-        Ok(rejected) => return rejected.into(),
         Err(error) => error,
     };
     match error.downcast::<store::Error>() {

@@ -6,13 +6,13 @@ use std::sync::LazyLock;
 use futures_util::StreamExt;
 use regex::Regex;
 use schema::content::Attachment;
+use schema::error::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio_util::io::ReaderStream;
 
 use super::download::{download, scratch_failed, unusable};
 use super::ids;
 use super::run::Run;
-use crate::Error;
 use crate::transfer::model::{File, Message};
 use crate::transfer::skips;
 
@@ -69,7 +69,7 @@ impl Run<'_> {
         Ok(if text.contains('\0') { text.replace('\0', "") } else { text })
     }
 
-    async fn store_file(&self, room: RoomId, owner: UserId, file: &File) -> Result<Attachment, Error> {
+    async fn store_file(&self, room: RoomId, owner: UserId, file: &File) -> Result<Attachment, RequestError> {
         let size = file.path.as_ref().and_then(|path| self.source.size(path));
         let content = match (file.path.clone().filter(|_| size.is_some()), &file.url) {
             (None, None) => return Err(unusable("not in the export")),
@@ -86,7 +86,7 @@ impl Run<'_> {
             .await
     }
 
-    async fn extract(&self, path: String) -> Result<tokio::fs::File, Error> {
+    async fn extract(&self, path: String) -> Result<tokio::fs::File, RequestError> {
         let mut source = self.source.clone();
         let mut file = tempfile::tempfile_in(&self.cx.scratch_dir).map_err(scratch_failed)?;
         let copy = move || {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use schema::ErrorCode;
+use schema::error::RequestError;
 use schema::timing::Backoff;
 use tokio::io::{AsyncSeekExt, AsyncWriteExt};
 
-use crate::Error;
 use crate::transfer::context::Context;
 use crate::transfer::model::File;
 
@@ -16,7 +16,7 @@ const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from
 const RETRY_AFTER_MAX_S: u64 = 60;
 const SNIFF_BYTES: usize = 1024;
 
-pub async fn download(cx: &Context, url: &str, declared: &File) -> Result<tokio::fs::File, Error> {
+pub async fn download(cx: &Context, url: &str, declared: &File) -> Result<tokio::fs::File, RequestError> {
     let mut response = request(cx, url).await?;
     let mut file = tokio::fs::File::from(tempfile::tempfile_in(&cx.scratch_dir).map_err(scratch_failed)?);
     let mut start = Vec::<u8>::new();
@@ -35,10 +35,10 @@ pub async fn download(cx: &Context, url: &str, declared: &File) -> Result<tokio:
     Ok(file)
 }
 
-async fn request(cx: &Context, url: &str) -> Result<reqwest::Response, Error> {
+async fn request(cx: &Context, url: &str) -> Result<reqwest::Response, RequestError> {
     let mut delays = BACKOFF.delays(RETRIES);
     loop {
-        let response = cx.outbound.get_with_timeout(url, TIMEOUT).await.map_err(|error| unusable(&error.detail))?;
+        let response = cx.outbound.get_with_timeout(url, TIMEOUT).await.map_err(|error| unusable(&error.message))?;
         let Some(delay) = delays.next().filter(|_| response.status().is_server_error() || response.status() == 429) else {
             return response.error_for_status().map_err(|error| unusable(&crate::outbound::describe(&error)));
         };
@@ -66,10 +66,10 @@ fn check(declared: &File, start: &[u8], length: u64) -> Result<(), &'static str>
     }
 }
 
-pub fn unusable(reason: &str) -> Error {
-    Error::new(ErrorCode::BadRequest, reason)
+pub fn unusable(reason: &str) -> RequestError {
+    RequestError::new(ErrorCode::BadRequest, reason)
 }
 
-pub fn scratch_failed(error: std::io::Error) -> Error {
-    Error::new(ErrorCode::Unavailable, format!("cannot write a temporary file: {error}"))
+pub fn scratch_failed(error: std::io::Error) -> RequestError {
+    RequestError::new(ErrorCode::Unavailable, format!("cannot write a temporary file: {error}"))
 }

@@ -201,7 +201,7 @@ async fn require_storage(cx: &Context, export: &Export, options: &Options) -> an
         has_files
     };
     if spawn_blocking(read).await? {
-        bail!("nothing was imported: the export has files, but {}{advice}", error.detail);
+        bail!("nothing was imported: the export has files, but {}{advice}", error.message);
     }
     Ok(())
 }

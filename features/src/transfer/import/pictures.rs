@@ -3,11 +3,11 @@
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use schema::UserId;
+use schema::error::RequestError;
 use tokio_util::io::ReaderStream;
 
 use super::download::{download, scratch_failed, unusable};
 use super::run::Run;
-use crate::Error;
 use crate::transfer::context::Context;
 use crate::transfer::model::File;
 use crate::transfer::report::Options;
@@ -36,7 +36,7 @@ pub async fn fetch_all(run: &mut Run<'_>, pictures: Vec<(String, String)>) {
 }
 
 /// Returns whether the picture was added.
-async fn fetch(cx: &Context, options: &Options, user: UserId, url: &str) -> Result<bool, Error> {
+async fn fetch(cx: &Context, options: &Options, user: UserId, url: &str) -> Result<bool, RequestError> {
     if cx.files.has_had_picture(user).await? {
         return Ok(false);
     }

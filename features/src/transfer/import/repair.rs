@@ -80,7 +80,7 @@ pub async fn repair(run: &mut Run<'_>, room: &mut Target, messages: &[(Cmid, Mes
     for (plan, message, author, root) in plans {
         let refusals: Vec<_> = results.by_ref().take(plan.edits.len()).filter_map(Result::err).collect();
         match refusals.first() {
-            Some(refused) => run.report.skip(&format!("correction: {}", refused.0.message), &describe(message)),
+            Some(refused) => run.report.skip(&format!("correction: {}", refused.message), &describe(message)),
             None => {
                 run.report.repaired += u64::from(plan.changes_text);
                 post_replies(run, room, plan, author, root, message.at).await?;

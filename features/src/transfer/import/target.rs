@@ -8,11 +8,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::error::RequestError;
 use schema::{Cmid, ErrorCode, Event, EventBody, Role, RoomId, UserId};
 
 use super::earlier_messages::Released;
 use super::index::Index;
-use crate::platform::host::{Host, Rejected, reference_to, resolve_references};
+use crate::platform::host::{Host, reference_to, resolve_references};
 use crate::transfer::context::Context;
 
 /// Commands in flight. The room always remembers this many events, so it detects a duplicate without reading history.
@@ -152,7 +153,7 @@ impl Target {
         for (user, result) in added.into_iter().zip(self.submit(commands).await?) {
             match result {
                 // The user is banned.
-                Err(Rejected(refusal)) if refusal.code == ErrorCode::Forbidden => _ = self.members.insert(user, None),
+                Err(refusal) if refusal.code == ErrorCode::Forbidden => _ = self.members.insert(user, None),
                 result => result?,
             }
         }
@@ -160,7 +161,7 @@ impl Target {
     }
 
     /// Returns each command's result. Posts keep their order, and may name earlier ones by `reference_to`. Temporary refusals are retried for a minute.
-    pub async fn submit(&mut self, commands: Vec<Command>) -> anyhow::Result<Vec<Result<(), Rejected>>> {
+    pub async fn submit(&mut self, commands: Vec<Command>) -> anyhow::Result<Vec<Result<(), RequestError>>> {
         if self.dry_run {
             for (_, cmid, _) in &commands {
                 self.events.entry(*cmid)?.seq = u32::MAX;
@@ -184,18 +185,18 @@ impl Target {
                         results.push(Ok(()));
                         continue;
                     }
-                    Err(error) => error.into_refusal(0),
+                    Err(error) => error,
                 };
                 is_current = false;
                 if refusal.code.is_temporary() {
                     retries += 1;
-                    anyhow::ensure!(retries < RETRIES_MAX, Rejected(refusal));
+                    anyhow::ensure!(retries < RETRIES_MAX, refusal);
                     tokio::time::sleep(RETRY_DELAY).await;
                 } else if index > 0 && !resolve_references(&mut rest[index].2.clone(), |_| None) {
                     // The post starts the next batch, with the seq of its target.
                     self.sends_references = false;
                 } else {
-                    results.push(Err(Rejected(refusal)));
+                    results.push(Err(refusal));
                 }
                 break;
             }

@@ -1,13 +1,14 @@
 //! Decides which workspace an import writes to. Any user can create a workspace, so a name alone never selects an existing one.
 
 use anyhow::{bail, ensure};
+use schema::error::RequestError;
 use schema::{RoomId, RoomKind};
 
 use super::ids;
 use super::run::Run;
+use crate::Host;
 use crate::room_list::{self, PAGE_MAX};
 use crate::transfer::report::{ExistingWorkspace, Options};
-use crate::{Error, Host};
 
 /// The existing workspace whose ID the options give, or else the one that imports derive from `key`.
 pub(super) async fn workspace_id(host: &Host, options: &Options, key: &str) -> anyhow::Result<RoomId> {
@@ -31,7 +32,7 @@ impl Run<'_> {
         if self.options.new_workspace {
             return Ok(());
         }
-        let mut found = workspaces_named(&self.cx.host, name).await.map_err(|error| anyhow::anyhow!(error.detail))?;
+        let mut found = workspaces_named(&self.cx.host, name).await.map_err(|error| anyhow::anyhow!(error.message))?;
         found.retain(|workspace| workspace.id != id);
         if found.is_empty() {
             return Ok(());
@@ -46,7 +47,7 @@ impl Run<'_> {
 }
 
 /// Reads the whole room list, because workspaces have no index by name.
-async fn workspaces_named(host: &Host, name: &str) -> Result<Vec<ExistingWorkspace>, Error> {
+async fn workspaces_named(host: &Host, name: &str) -> Result<Vec<ExistingWorkspace>, RequestError> {
     let name = name.to_lowercase();
     let mut found = Vec::new();
     let mut cursor: Option<String> = None;

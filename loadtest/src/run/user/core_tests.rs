@@ -1,6 +1,7 @@
 //! Tests of a virtual user's core: the frames, counts and violations that result from incoming frames.
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::error::ErrorEvent;
 use schema::event::{Event, EventBody, Member, RoomSettings};
 use schema::server::{Done, Gap, History, Ready, Reconnect};
 use schema::{ErrorCode, Role, RoomKind, ServerEvent};
@@ -331,7 +332,7 @@ fn temporary_rejection_is_retried_and_a_permanent_one_is_counted() {
     let mut fixture = Fixture::new();
     let sent = fixture.act(ActionKind::Post);
     let refusal = |code, request: &ClientEvent| {
-        let mut refusal = schema::server::Refusal::new(header(request).id, code);
+        let mut refusal = ErrorEvent::new(header(request).id, code);
         refusal.retry_after_ms = Some(20);
         ServerEvent::Error(refusal)
     };
@@ -354,8 +355,8 @@ fn room_missing_from_ready_is_lost() {
 }
 
 fn busy(id: u32, retry_after_ms: u32) -> ServerEvent {
-    let refusal = schema::server::Refusal::new(id, ErrorCode::Busy);
-    ServerEvent::Error(schema::server::Refusal { retry_after_ms: Some(retry_after_ms), ..refusal })
+    let refusal = ErrorEvent::new(id, ErrorCode::Busy);
+    ServerEvent::Error(ErrorEvent { retry_after_ms: Some(retry_after_ms), ..refusal })
 }
 
 #[test]

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use schema::client::Resume;
+use schema::error::ErrorEvent;
 use schema::frames::{HEARTBEAT_LEVEL, ReconnectFrame};
-use schema::server::{History, Ready, Refusal, RoomState};
+use schema::server::{History, Ready, RoomState};
 use schema::{Cmid, Event, EventBody, RoomId, ServerEvent};
 
 use super::core::{CatchUp, Core, Effects, PendingRequest, Query};
@@ -264,7 +265,7 @@ impl Core {
         }
     }
 
-    fn on_error(&mut self, now_us: u64, refusal: &Refusal, accounting: &mut Accounting, fx: &mut Effects) {
+    fn on_error(&mut self, now_us: u64, refusal: &ErrorEvent, accounting: &mut Accounting, fx: &mut Effects) {
         if !self.ready {
             self.requested_delay = refusal.retry_after_ms.map(|ms| Duration::from_millis(ms.into()));
             return;
@@ -291,7 +292,7 @@ impl Core {
         }
     }
 
-    fn on_query_error(&mut self, now_us: u64, query: Query, refusal: &Refusal, accounting: &mut Accounting) {
+    fn on_query_error(&mut self, now_us: u64, query: Query, refusal: &ErrorEvent, accounting: &mut Accounting) {
         match query {
             Query::Action(kind, _) => accounting.tally.of_mut(kind).refused += 1,
             Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).refused += 1,
@@ -358,7 +359,7 @@ impl Core {
 }
 
 /// Counts a refusal and returns the delay before the retry, or `None` for the default. The clock's last digits provide the jitter.
-fn retry_delay_ms(refusals: &mut u32, refusal: &Refusal, max: Duration, now_us: u64) -> Option<u32> {
+fn retry_delay_ms(refusals: &mut u32, refusal: &ErrorEvent, max: Duration, now_us: u64) -> Option<u32> {
     let attempt = refusals.checked_sub(PROMPT_RETRIES);
     *refusals += 1;
     let backoff_ms = attempt.map(|attempt| backoff(attempt, max, (now_us % 1000) as f64 / 1000.0).as_millis() as u32);

@@ -216,8 +216,8 @@ response_bodies! {
         code: ErrorCode,
         detail: String,
         temporary: bool,
-        #[serde(default, deserialize_with = "crate::refusal::known_reason", skip_serializing_if = "Option::is_none")]
-        reason: Option<crate::refusal::Reason>,
+        #[serde(default, deserialize_with = "crate::error::known_reason", skip_serializing_if = "Option::is_none")]
+        reason: Option<crate::error::Reason>,
     }
     /// The outcome of one item. It has neither field if nothing had to change.
     BatchResult {

@@ -6,8 +6,8 @@
 use features::platform::credentials::code_grant;
 use features::tenants::Tenants;
 use schema::UserId;
+use schema::error::Reason;
 use schema::record::{Credential, Issuer, ManagedAccount, PasswordReset, StoredIdentities, User};
-use schema::refusal::Reason;
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 
 use super::linking::has_issuer;
@@ -15,8 +15,8 @@ use super::{check_identity, no_identities};
 use crate::password_reset::code_hash;
 use crate::{Auth, Error};
 
-const HAS_ACCOUNT: Error = Error::Forbidden(Reason::IdentityHasAccount.message());
-const AMBIGUOUS: Error = Error::Forbidden(Reason::AmbiguousClaim.message());
+const HAS_ACCOUNT: Error = Error::Denied(Reason::IdentityHasAccount);
+const AMBIGUOUS: Error = Error::Denied(Reason::AmbiguousClaim);
 
 impl Auth {
     /// The placeholder that a claim code opens. Errors: `NotFound` for any other code.

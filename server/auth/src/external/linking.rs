@@ -6,9 +6,9 @@
 
 use features::tenants::split_issuer;
 use schema::UserId;
+use schema::error::Reason;
 use schema::future::boxed;
 use schema::record::{Credential, ExternalIdentity, Grant, ManagedAccount, StoredIdentities};
-use schema::refusal::Reason;
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 use store::RecordsExt;
 
@@ -18,7 +18,7 @@ use crate::{Auth, Error};
 const NOT_PERMITTED: Error = Error::Forbidden(
     "this account can sign in only through the system that created it; an operator can add its issuer to `auth.linking_issuers`",
 );
-const SUSPENDED: Error = Error::Forbidden(Reason::IdentitySuspended.message());
+const SUSPENDED: Error = Error::Denied(Reason::IdentitySuspended);
 
 #[derive(Clone, Debug, Default)]
 pub struct LinkingPolicy {
@@ -65,7 +65,7 @@ impl Auth {
         self.change_identities(user, list).await?;
         if self.claim_identity(identity, user).await? != user {
             self.unlist_identity(user, identity).await?;
-            return Err(Error::Forbidden(Reason::IdentityTaken.message()));
+            return Err(Error::Denied(Reason::IdentityTaken));
         }
         self.notify_change(user, CredentialChangeKind::IdentityLinked, None).await;
         Ok(())

@@ -11,6 +11,7 @@ mod placeholders;
 
 use futures_util::future::BoxFuture;
 use schema::UserId;
+use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::{ExternalIdentity, ManagedAccount, StoredIdentities, User};
 use schema::rest::LinkedIdentity;
@@ -41,7 +42,7 @@ pub struct ExternalUser {
 
 /// Prepares an account that is about to be created for an identity, and returns whether it is banned from the server. It must be
 /// idempotent, because an interrupted creation is repeated.
-pub type OnNewIdentity = Box<dyn Fn(UserId, LinkedIdentity) -> BoxFuture<'static, Result<bool, features::Error>> + Send + Sync>;
+pub type OnNewIdentity = Box<dyn Fn(UserId, LinkedIdentity) -> BoxFuture<'static, Result<bool, RequestError>> + Send + Sync>;
 
 impl Auth {
     /// Returns the identity's user, and whether this call created it. Errors: `Rule`.
@@ -136,7 +137,7 @@ impl Auth {
     /// Must precede the first sign-in of an account's first identity.
     async fn prepare_account(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
         if let Some(serving) = self.serving()
-            && (serving.on_new_identity)(user, identity.clone()).await.map_err(|error| Error::Refused(error.code, error.detail))?
+            && (serving.on_new_identity)(user, identity.clone()).await.map_err(Error::Refused)?
         {
             Box::pin(self.set_banned(user, true)).await?;
         }

@@ -119,7 +119,7 @@ impl Issuer {
         } else {
             expected.verify_remote(token, &self.key_set, jwks_url).await
         }?;
-        self.settings.claims.admit(&claims).map_err(|reason| Error::Refused(ErrorCode::Forbidden, reason))?;
+        self.settings.claims.admit(&claims).map_err(|reason| Error::refused(ErrorCode::Forbidden, reason))?;
         Ok(claims)
     }
 }

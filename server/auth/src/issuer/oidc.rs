@@ -128,7 +128,7 @@ impl OidcProvider {
         let tokens = self.tokens.redeem(&metadata, grant).await.map_err(|failure| match failure {
             Failure::Code(reason) => {
                 tracing::warn!(issuer = settings.issuer, reason, "the identity provider refused a code");
-                Error::Refused(ErrorCode::Unauthenticated, "the provider refused the code (invalid_grant); sign in again".to_owned())
+                Error::refused(ErrorCode::Unauthenticated, "the provider refused the code (invalid_grant); sign in again".to_owned())
             }
             Failure::Client(reason) | Failure::Other(reason) => self.misconfigured(&reason),
         })?;
@@ -186,7 +186,7 @@ impl OidcProvider {
         if is_valid && !grant.code.trim().is_empty() && Url::parse(&grant.redirect_uri).is_ok() {
             return Ok(());
         }
-        Err(Error::Refused(ErrorCode::Unauthenticated, "the grant does not belong to this sign-in; sign in again".to_owned()))
+        Err(Error::refused(ErrorCode::Unauthenticated, "the grant does not belong to this sign-in; sign in again".to_owned()))
     }
 
     async fn metadata(&self) -> Result<Arc<Metadata>, Error> {

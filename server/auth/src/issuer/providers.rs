@@ -40,7 +40,7 @@ impl OidcProviders {
         let Some((_, tag)) = grant.verifier.rsplit_once('.') else { return Ok(first) };
         let provider = self.0.iter().find(|provider| provider.tag() == tag);
         provider.ok_or_else(|| {
-            Error::Refused(ErrorCode::Unauthenticated, "`verifier` belongs to no configured provider; sign in again".to_owned())
+            Error::refused(ErrorCode::Unauthenticated, "`verifier` belongs to no configured provider; sign in again".to_owned())
         })
     }
 

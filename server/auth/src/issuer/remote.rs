@@ -148,5 +148,5 @@ async fn parse<T: DeserializeOwned>(response: Response, secrets: &[&str]) -> Res
 }
 
 pub fn unavailable() -> Error {
-    Error::Refused(ErrorCode::Unavailable, "the identity provider is unreachable or misconfigured; the server log has the reason".into())
+    Error::refused(ErrorCode::Unavailable, "the identity provider is unreachable or misconfigured; the server log has the reason".into())
 }

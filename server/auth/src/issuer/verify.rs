@@ -48,7 +48,7 @@ impl Expected<'_> {
                 Err(error) => error,
             };
             return Err(match error.kind() {
-                ErrorKind::ExpiredSignature => Error::Refused(ErrorCode::TokenExpired, "the token has expired; get a new one".into()),
+                ErrorKind::ExpiredSignature => Error::refused(ErrorCode::TokenExpired, "the token has expired; get a new one".into()),
                 ErrorKind::ImmatureSignature => invalid("`nbf` is in the future"),
                 ErrorKind::InvalidIssuer => invalid("`iss` is not a configured issuer"),
                 ErrorKind::InvalidAudience => invalid("`aud` does not match the configured audience"),
@@ -137,7 +137,7 @@ impl AuthenticatedUser {
 }
 
 pub fn invalid(reason: &str) -> Error {
-    Error::Refused(ErrorCode::Unauthenticated, format!("invalid token: {reason}"))
+    Error::refused(ErrorCode::Unauthenticated, format!("invalid token: {reason}"))
 }
 
 pub fn malformed() -> Error {

@@ -34,7 +34,7 @@ impl Auth {
         if creators.is_empty() {
             return Ok(Vec::new());
         }
-        let all = keys.list().await.map_err(|error| Error::Refused(error.code, error.detail))?;
+        let all = keys.list().await.map_err(Error::Refused)?;
         Ok(all.into_iter().filter(|key| creators.contains_key(&key.id.to_string())).collect())
     }
 }

@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use std::io::{self, IoSlice, Write};
 
 use bytes::Bytes;
-use schema::server::{Behind, Refusal};
+use schema::error::ErrorEvent;
+use schema::server::Behind;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 use socket2::SockRef;
 
@@ -247,7 +248,7 @@ impl IoWorker {
 /// The error for a request whose response does not fit. It needs no retry delay, because the client reads it after the queued responses.
 pub(super) fn outbox_full(id: u32) -> ServerEvent {
     let message = "earlier responses fill this connection's send buffer; repeat the request".to_owned();
-    ServerEvent::Error(Refusal { message, ..Refusal::new(id, ErrorCode::Busy) })
+    ServerEvent::Error(ErrorEvent { message, ..ErrorEvent::new(id, ErrorCode::Busy) })
 }
 
 /// Returns the outbox's bytes and frames.

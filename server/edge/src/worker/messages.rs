@@ -2,8 +2,9 @@
 
 use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::client::ClientEvent;
+use schema::error::ErrorEvent;
 use schema::frames::{ExtraClientEvent, heartbeat};
-use schema::server::{Pong, Refusal};
+use schema::server::Pong;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 use serde::Serialize;
@@ -69,7 +70,7 @@ impl IoWorker {
             ClientEvent::Ping(ping) => return self.send_event(index, &ServerEvent::Pong(Pong { id: ping.id })),
             ClientEvent::Hello(_) => {
                 let message = "`hello` was already sent; it is only valid as the first message".to_owned();
-                let refusal = Refusal { message, ..Refusal::new(0, ErrorCode::BadRequest) };
+                let refusal = ErrorEvent { message, ..ErrorEvent::new(0, ErrorCode::BadRequest) };
                 return self.send_event(index, &ServerEvent::Error(refusal));
             }
             _ => {}
@@ -93,7 +94,7 @@ impl IoWorker {
             if policy.id.is_none() && self.was_just_refused(index) {
                 return self.metrics.unanswered_dropped.increment(1);
             }
-            return self.send_event(index, &ServerEvent::Error(Refusal { retry_after_ms, ..Refusal::new(id, code) }));
+            return self.send_event(index, &ServerEvent::Error(ErrorEvent { retry_after_ms, ..ErrorEvent::new(id, code) }));
         }
         if policy.id.is_some() {
             self.slab.at(index).in_flight += 1;

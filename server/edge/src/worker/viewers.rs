@@ -5,8 +5,9 @@ use std::net::IpAddr;
 use actors::worker_queue::{EncodedEvent, Lease, ViewerCommand};
 use schema::access::ViewerPolicy;
 use schema::client::{ClientEvent, Subscribe};
+use schema::error::ErrorEvent;
 use schema::limits::SUBSCRIPTIONS_MAX;
-use schema::server::{Done, Refusal};
+use schema::server::Done;
 use schema::viewer::{UnsubscribeReason, Unsubscribed};
 use schema::{CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
@@ -38,7 +39,7 @@ impl IoWorker {
                 self.metrics.refused_anonymous.increment(1);
                 self.send_event(
                     index,
-                    &ServerEvent::Error(Refusal { retry_after_ms: Some(retry_after_ms), ..Refusal::new(request.id, code) }),
+                    &ServerEvent::Error(ErrorEvent { retry_after_ms: Some(retry_after_ms), ..ErrorEvent::new(request.id, code) }),
                 );
                 return self.close(index, CloseCode::Busy);
             }
@@ -106,7 +107,10 @@ impl IoWorker {
         let was_viewer = self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER));
         if !was_viewer && self.viewed_rooms(index) >= SUBSCRIPTIONS_MAX {
             let message = format!("a connection can view at most {SUBSCRIPTIONS_MAX} rooms");
-            self.send_encoded(index, EncodedEvent::new(ServerEvent::Error(Refusal { message, ..Refusal::new(id, ErrorCode::TooLong) })));
+            self.send_encoded(
+                index,
+                EncodedEvent::new(ServerEvent::Error(ErrorEvent { message, ..ErrorEvent::new(id, ErrorCode::TooLong) })),
+            );
             return self.report_unsubscribed(room);
         }
         let subscriber = self.subscribe(index, room);

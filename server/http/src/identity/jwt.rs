@@ -10,7 +10,7 @@ use features::tenants::{Tenants, issuer_in};
 use hubbub_auth::Identity;
 use hubbub_auth::issuer::JwtIssuers;
 use schema::authz::Denial;
-use schema::refusal::RequestError;
+use schema::error::RequestError;
 use schema::rest::{ExchangeToken, SanctionKind, Tokens};
 
 use crate::auth::ClientInfo;

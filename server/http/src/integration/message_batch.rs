@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use axum::Json;
 use axum::extract::State;
 use features::audit::Audit;
+use features::now_ms;
 use features::server_api::batch::{self, Item};
 use features::tenants::Tenants;
 use features::transfer::{ImportedMessage, Transfers};
-use features::{Error, now_ms};
 use futures_util::future::{join_all, try_join_all};
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::event::{Message, Origin};
 use schema::rest::{AuditActor, BatchError, BatchMessage, BatchOrigin, BatchResult, BatchResults, MessageBatch};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -117,7 +118,7 @@ async fn find_authors(
     api: &ServerApi,
     resolver: &Resolver<'_>,
     messages: &[BatchMessage],
-) -> Result<HashMap<Author, Result<UserId, Error>>, Problem> {
+) -> Result<HashMap<Author, Result<UserId, RequestError>>, Problem> {
     let authors = Vec::from_iter(messages.iter().map(author_of).collect::<HashSet<_>>());
     let mut found = Vec::with_capacity(authors.len());
     for page in authors.chunks(READS_IN_FLIGHT) {
@@ -125,7 +126,9 @@ async fn find_authors(
         for (author, result) in page.iter().zip(join_all(reads).await) {
             found.push(match result {
                 Ok(user) => Ok(user),
-                Err(Problem { code: code @ (ErrorCode::NotFound | ErrorCode::Forbidden), detail, .. }) => Err(Error::new(code, detail)),
+                Err(Problem { code: code @ (ErrorCode::NotFound | ErrorCode::Forbidden), detail, .. }) => {
+                    Err(RequestError::new(code, detail))
+                }
                 Err(problem) if problem.code == ErrorCode::BadRequest => {
                     let index = messages.iter().position(|message| message.user == author.0).expect("each author has a message");
                     return Err(in_field(&format!("messages[{index}].user"), problem));
@@ -155,10 +158,13 @@ async fn find_author(http: &Http, api: &ServerApi, resolver: &Resolver<'_>, auth
 }
 
 /// `default_key` applies to a message without a key of its own.
-fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) -> Result<Post, Error> {
+fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) -> Result<Post, RequestError> {
     let BatchMessage { text, reply, thread, custom, silent, key, attachments, origin, .. } = message;
     if origin.is_some() && key.is_none() {
-        return Err(Error::new(ErrorCode::BadRequest, "missing field `key`: without it, a repeated import would store the message twice"));
+        return Err(RequestError::new(
+            ErrorCode::BadRequest,
+            "missing field `key`: without it, a repeated import would store the message twice",
+        ));
     }
     let key = own_key(key.as_deref())?.unwrap_or(default_key);
     if user == UserId::SYSTEM {
@@ -170,13 +176,13 @@ fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) 
         return Ok(Post::New(Item::Submit { user, room, cmid, command: RoomCommand::post(message) }));
     };
     if at > now_ms() + CLOCK_SKEW_MS {
-        return Err(Error::new(ErrorCode::BadRequest, "field `origin.at`: must be a past Unix time in milliseconds"));
+        return Err(RequestError::new(ErrorCode::BadRequest, "field `origin.at`: must be a past Unix time in milliseconds"));
     }
     if at < EARLIEST_ORIGIN_MS {
-        return Err(Error::new(ErrorCode::BadRequest, "field `origin.at`: must be in milliseconds, not seconds"));
+        return Err(RequestError::new(ErrorCode::BadRequest, "field `origin.at`: must be in milliseconds, not seconds"));
     }
     if message.text.trim().is_empty() && message.attachments.is_empty() && !message.is_custom_only() {
-        return Err(Error::new(ErrorCode::BadRequest, "field `text`: must not be empty"));
+        return Err(RequestError::new(ErrorCode::BadRequest, "field `text`: must not be empty"));
     }
     message.origin = Some(Origin { at, thread: None });
     // Otherwise clients would read the text as Slack's markup.

@@ -3,9 +3,9 @@
 use actors::Submission;
 use axum::Json;
 use axum::extract::State;
-use features::Error;
 use schema::client::RoomCommand;
 use schema::content::Custom;
+use schema::error::RequestError;
 use schema::event::Message;
 use schema::rest::{Committed, EditMessage, Page, ServerMessage, SystemMessage};
 use schema::{ErrorCode, RoomId, UserId};
@@ -89,18 +89,18 @@ pub async fn delete(State(http): State<Http>, Params((room, target)): Params<(Ro
 }
 
 /// Such a message of the system user would pass for the record of a call, which even an encrypted room accepts.
-pub(super) fn refuse_call_record(custom: Option<&Custom>) -> Result<(), Error> {
+pub(super) fn refuse_call_record(custom: Option<&Custom>) -> Result<(), RequestError> {
     if custom.is_some_and(|custom| custom.field("call").is_some()) {
-        return Err(Error::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
+        return Err(RequestError::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
     }
     Ok(())
 }
 
 /// Checks a message's `key` field.
-pub(super) fn own_key(key: Option<&str>) -> Result<Option<Key>, Error> {
+pub(super) fn own_key(key: Option<&str>) -> Result<Option<Key>, RequestError> {
     match key {
         Some(key) if !(1..=128).contains(&key.chars().count()) || key.contains('\n') => {
-            Err(Error::new(ErrorCode::BadRequest, "field `key`: must be one line of 1 to 128 characters"))
+            Err(RequestError::new(ErrorCode::BadRequest, "field `key`: must be one line of 1 to 128 characters"))
         }
         key => Ok(key.map(|key| Key::internal(key.to_owned()))),
     }

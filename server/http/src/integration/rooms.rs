@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::Moderation;
 use schema::client::RoomCommand;
+use schema::error::RequestError;
 use schema::rest::{BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, RoomId, UserId};
 
@@ -72,7 +73,7 @@ pub async fn members(
     let limit = list.limit()?;
     let after = list.after()?.map(UserId);
     api.rooms.get(room).await?;
-    let page = api.host.members_unchecked(room, after, limit).await.map_err(features::Error::from)?;
+    let page = api.host.members_unchecked(room, after, limit).await.map_err(RequestError::from)?;
     let cursor = cursor(page.last().map(|(user, _)| user.0), page.len(), limit);
     Ok(Json(Members { members: page.into_iter().map(|(user, role)| MemberEntry { user, role }).collect(), cursor }))
 }

@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use features::tenants::{issuer_in, split_issuer};
 use hubbub_auth::{Delegation, ExternalUser, Origin, PushDays, SERVER_API_LABEL, check_password_hash, refresh_after_s};
+use schema::error::RequestError;
 use schema::record::User;
 use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UpsertUser};
 use schema::{DeviceId, ErrorCode, UserId};
@@ -131,7 +132,7 @@ pub(super) async fn find(http: &Http, user: UserId) -> Result<User, Problem> {
 }
 
 pub(super) async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), Problem> {
-    if features::privacy::is_erased(&api.host, user).await.map_err(features::Error::from)? {
+    if features::privacy::is_erased(&api.host, user).await.map_err(RequestError::from)? {
         return Err(Problem::new(ErrorCode::Forbidden, "this account was erased"));
     }
     Ok(())

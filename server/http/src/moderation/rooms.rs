@@ -1,6 +1,5 @@
 //! A room's posting limits, and bulk deletion.
 
-use actors::error::code_of;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -9,6 +8,7 @@ use features::tenants::Tenants;
 use schema::authz::Action;
 use schema::rest::{BulkDelete, BulkDeleted, PostingLimits, PostingStatus, Sanction, SanctionKind};
 use schema::{ErrorCode, RoomId};
+use store::code_of;
 
 use super::access::Moderator;
 use super::audit;

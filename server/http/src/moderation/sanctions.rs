@@ -7,7 +7,7 @@ use features::moderation::{Moderation, SERVER};
 use features::tenants::Tenants;
 use schema::authz::Action;
 use schema::client::RoomCommand;
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::rest::{PutSanction, Sanction, SanctionKind, Sanctions};
 use schema::{ErrorCode, Role, RoomId, UserId};
 use uuid::Uuid;

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use features::privacy::Erasures;
-use schema::refusal::Reason;
+use schema::error::Reason;
 use schema::rest::{ErasureReceipt, ErasureReceipts, ErasureRequester, Reauthentication};
 use schema::{ErrorCode, UserId};
 

@@ -14,7 +14,7 @@ use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
 use hubbub_auth::Identity;
 use schema::client::RoomCommand;
-use schema::refusal::{Reason, RequestError};
+use schema::error::{Reason, RequestError};
 use schema::rest::SanctionKind;
 use schema::routes::Route;
 use schema::{ErrorCode, RoomId, UserId};
@@ -42,7 +42,7 @@ pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Req
 
 async fn require(tenants: &Tenants, user: UserId, permission: Permission, is_key: bool) -> Result<(), Problem> {
     if permission == Permission::Invite && tenants.of_user(user).await?.is_some() {
-        let detail = format!("{}: a tenant's users come from its application, not from links", Reason::NOT_PERMITTED_MESSAGE);
+        let detail = format!("{}: a tenant's users come from its application, not from links", Reason::NotPermitted.message());
         return Err(RequestError::forbidden(Reason::NotPermitted, detail).into());
     }
     if is_key { Ok(()) } else { Ok(tenants.require(user, permission).await?) }

@@ -18,12 +18,12 @@ use std::time::Duration;
 use actors::Node;
 use cluster::{Membership, NodeId, Status};
 use hubbub_edge::{ConnectionBudget, IoWorkers};
+use hubbub_telemetry::health::Health;
 use schema::SlotId;
 use schema::peer::Audience;
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast::Receiver;
 use tokio::time::{Instant, sleep_until, timeout};
-use hubbub_telemetry::health::Health;
 
 use balancer::{Balancer, Moves, REPORTED_MIN, Report, choose_target};
 

@@ -1,39 +1,36 @@
-//! The `error` event, the machine-readable reason of an error, and the error type that carries it.
+//! The error of a request, its machine-readable reason, and the `error` event that carries it.
 
-use bytes::Bytes;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::ErrorCode;
 use crate::authz::{Denial, Right};
 use crate::rest::SanctionKind;
-use crate::wire::Format;
 
-/// The request failed. Its serialised form also has the [`Reason`].
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub struct Refusal {
+/// Why a request failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct RequestError {
+    pub code: ErrorCode,
+    /// One sentence that the caller may see. It names the offending field, if any.
+    pub message: String,
+    pub retry_after_ms: Option<u32>,
+    pub reason: Option<Reason>,
+}
+
+/// The request failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+#[serde(rename = "Refusal")]
+pub struct ErrorEvent {
     /// The request's id, or 0 if it could not be parsed.
     pub id: u32,
     pub code: ErrorCode,
     /// An explanation for the client's developer.
     pub message: String,
-    #[serde(default)]
-    pub retry_after_ms: Option<u32>,
-}
-
-/// The request failed.
-#[derive(Serialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
-#[serde(rename = "Refusal")]
-pub(crate) struct Serialized<'a> {
-    /// The request's id, or 0 if it could not be parsed.
-    pub id: u32,
-    pub code: ErrorCode,
-    /// An explanation for the client's developer.
-    pub message: &'a str,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u32>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "known_reason", skip_serializing_if = "Option::is_none")]
     pub reason: Option<Reason>,
 }
 
@@ -85,10 +82,6 @@ pub enum Reason {
 }
 
 impl Reason {
-    pub const RULE_MESSAGE: &'static str = "blocked by a moderation rule";
-    pub const NOT_PERMITTED_MESSAGE: &'static str = "your application does not permit this";
-    pub const NOT_A_CONTACT_MESSAGE: &'static str = "this user is not in your workspace";
-    pub const SUSPENDED_MESSAGE: &'static str = "this tenant is suspended";
     pub const ALL: &'static [Self] = &[
         Self::Banned,
         Self::TimedOut,
@@ -142,7 +135,7 @@ impl Reason {
         }
     }
 
-    /// Released clients and nodes recognise an error by this text, so it must not change. Details may follow after a colon.
+    /// Stored failures and 0.6.0 nodes derive the reason from this text, so it must not change. Details may follow after a colon.
     pub const fn message(self) -> &'static str {
         match self {
             Self::Banned => "you are banned",
@@ -151,10 +144,10 @@ impl Reason {
             Self::AnnouncementOnly => "only moderators can post in this channel",
             Self::Blocked => "this user does not accept your messages",
             Self::TargetBanned => "this account is banned here",
-            Self::ModerationRule => Self::RULE_MESSAGE,
-            Self::NotPermitted => Self::NOT_PERMITTED_MESSAGE,
-            Self::NotAContact => Self::NOT_A_CONTACT_MESSAGE,
-            Self::Suspended => Self::SUSPENDED_MESSAGE,
+            Self::ModerationRule => "blocked by a moderation rule",
+            Self::NotPermitted => "your application does not permit this",
+            Self::NotAContact => "this user is not in your workspace",
+            Self::Suspended => "this tenant is suspended",
             Self::OverBudget => "the room is busy",
             Self::HookRejected => "the message was rejected",
             Self::BlockedLinkCreator => "you have blocked the creator of this link; unblock them to use it",
@@ -221,13 +214,10 @@ pub(crate) fn known_reason<'de, D: Deserializer<'de>>(deserializer: D) -> Result
     Ok(name.and_then(|name| Reason::deserialize(StrDeserializer::<D::Error>::new(&name)).ok()))
 }
 
-/// Why a request failed. Unlike [`Refusal`] it is not released, so whatever an error must newly carry becomes a field here.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RequestError {
-    pub code: ErrorCode,
-    pub message: String,
-    pub retry_after_ms: Option<u32>,
-    pub reason: Option<Reason>,
+impl ErrorEvent {
+    pub fn new(id: u32, code: ErrorCode) -> Self {
+        RequestError::from(code).into_event(id)
+    }
 }
 
 impl RequestError {
@@ -235,33 +225,29 @@ impl RequestError {
         Self { code, message: message.into(), retry_after_ms: None, reason: None }
     }
 
+    pub fn bad_request(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::BadRequest, message)
+    }
+
     pub fn forbidden(reason: Reason, message: impl Into<String>) -> Self {
         Self { reason: Some(reason), ..Self::new(ErrorCode::Forbidden, message) }
     }
 
     pub fn denied_by_type(right: Right) -> Self {
-        let message = format!("{}: the room's type denies `{}` to your role", Reason::NOT_PERMITTED_MESSAGE, right.name());
+        let message = format!("{}: the room's type denies `{}` to your role", Reason::NotPermitted.message(), right.name());
         Self::forbidden(Reason::NotPermitted, message)
     }
 
-    /// For a released interface. Only a reason that [`Reason::of`] knows survives.
-    pub fn into_refusal(self, id: u32) -> Refusal {
-        Refusal { id, code: self.code, message: self.message, retry_after_ms: self.retry_after_ms }
-    }
-
     /// The `error` event that answers request `id`.
-    pub fn encode(&self, id: u32, format: Format) -> Bytes {
-        #[derive(Serialize)]
-        #[serde(rename_all = "snake_case")]
-        enum Event<'a> {
-            Error(Serialized<'a>),
-        }
-        format.encode(&Event::Error(self.serialized(id)))
+    pub fn into_event(self, id: u32) -> ErrorEvent {
+        let Self { code, message, retry_after_ms, reason } = self;
+        ErrorEvent { id, code, message, retry_after_ms, reason }
     }
+}
 
-    pub(crate) fn serialized(&self, id: u32) -> Serialized<'_> {
-        let Self { code, ref message, retry_after_ms, reason } = *self;
-        Serialized { id, code, message, retry_after_ms, reason }
+impl From<ErrorEvent> for RequestError {
+    fn from(ErrorEvent { id: _, code, message, retry_after_ms, reason }: ErrorEvent) -> Self {
+        Self { code, message, retry_after_ms, reason }
     }
 }
 
@@ -287,25 +273,12 @@ impl From<Denial> for RequestError {
 mod tests {
     use super::*;
     use crate::ServerEvent;
-    use crate::authz::Block;
     use crate::rest::{BatchError, Problem};
-    use crate::wire::{from_msgpack, to_json, to_msgpack};
-
-    fn forbidden(message: &str) -> Refusal {
-        Refusal { id: 7, code: ErrorCode::Forbidden, message: message.to_owned(), retry_after_ms: None }
-    }
-
-    #[test]
-    fn a_moderators_text_cannot_change_the_reason() {
-        let refusal = forbidden("you are timed out: you are banned");
-        let expected = r#"{"id":7,"code":"forbidden","message":"you are timed out: you are banned","reason":"timed_out"}"#;
-        assert_eq!(&to_json(&refusal)[..], expected.as_bytes());
-        assert_eq!(from_msgpack::<Refusal>(&to_msgpack(&refusal)).unwrap(), refusal);
-    }
+    use crate::wire::Format;
 
     #[test]
     fn a_request_error_is_sent_with_its_own_reason_whatever_its_text() {
-        let json = |error: RequestError| String::from_utf8(error.encode(7, Format::Json).to_vec()).unwrap();
+        let json = |error: RequestError| String::from_utf8(Format::Json.encode(&ServerEvent::Error(error.into_event(7))).to_vec()).unwrap();
         let reasoned = json(RequestError::forbidden(Reason::SlowMode, "wait"));
         assert_eq!(reasoned, r#"{"error":{"id":7,"code":"forbidden","message":"wait","reason":"slow_mode"}}"#);
         let free_text = json(RequestError::new(ErrorCode::Forbidden, "you are banned"));
@@ -323,16 +296,11 @@ mod tests {
     }
 
     #[test]
-    fn a_denial_is_encoded_like_the_released_event() {
-        let sanctions = [SanctionKind::Ban, SanctionKind::Timeout].map(Denial::Sanctioned);
-        let blocks = [Block::ByPrincipal, Block::ByTarget].map(Denial::Blocked);
-        let others = [Denial::NotFound, Denial::Archived, Denial::Role, Denial::TargetBanned, Denial::AnnouncementOnly, Denial::SlowMode];
-        for denial in sanctions.into_iter().chain(blocks).chain(others) {
-            let error = RequestError { retry_after_ms: Some(5), ..denial.into() };
-            let released = ServerEvent::Error(error.clone().into_refusal(7));
-            for format in [Format::Json, Format::MessagePack] {
-                assert_eq!(error.encode(7, format), format.encode(&released), "{denial:?}");
-            }
+    fn the_reason_survives_both_formats() {
+        let error = RequestError { retry_after_ms: Some(5), ..RequestError::forbidden(Reason::SlowMode, "wait") };
+        let event = ServerEvent::Error(error.into_event(7));
+        for format in [Format::Json, Format::MessagePack] {
+            assert_eq!(ServerEvent::decode(format, &format.encode(&event)).unwrap(), event);
         }
     }
 }
