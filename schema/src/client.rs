@@ -79,9 +79,14 @@ impl RoomCommand {
             && message.custom.is_none()
             && !message.rewritten
             && !message.converted
+            && !message.silent
             && message.encrypted.is_none()
         {
             return Self::Post { text: message.text, reply: message.reply, origin: message.origin };
+        }
+        // Stored silent messages have no empty custom data, and a retry must equal the stored message.
+        if message.silent {
+            message.custom.take_if(|custom| custom.is_empty());
         }
         if message.text.trim().is_empty() {
             message.text = Attachment::fallback_text(&message.attachments);
@@ -386,5 +391,19 @@ impl ClientEvent {
             Self::Settings(request) => request.into_parts(),
             other => return Err(other),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::to_json;
+
+    #[test]
+    fn a_silent_post_keeps_its_flag_and_drops_empty_custom_data() {
+        for custom in [None, Some(Custom::default())] {
+            let command = RoomCommand::post(Message { text: "hi".into(), custom, silent: true, ..Message::default() });
+            assert_eq!(to_json(&command), r#"{"post_message":{"text":"hi","silent":true}}"#);
+        }
     }
 }

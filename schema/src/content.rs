@@ -69,8 +69,6 @@ struct Packed {
     msgpack: Bytes,
     /// Built by the first call of `fields`.
     tree: OnceLock<Map<String, Value>>,
-    /// Belongs to the message, not to its data: see `silent`.
-    is_silent: bool,
 }
 
 impl Custom {
@@ -101,17 +99,9 @@ impl Custom {
         self.0.msgpack.len() == 1
     }
 
-    pub(crate) fn is_silent(&self) -> bool {
-        self.0.is_silent
-    }
-
-    pub(crate) fn silenced(&self) -> Self {
-        Self(Arc::new(Packed { msgpack: self.0.msgpack.clone(), tree: OnceLock::new(), is_silent: true }))
-    }
-
     fn pack(fields: &Map<String, Value>) -> Self {
         // Copied, to drop the encoder's spare capacity.
-        Self(Arc::new(Packed { msgpack: Bytes::copy_from_slice(&to_msgpack(fields)), tree: OnceLock::new(), is_silent: false }))
+        Self(Arc::new(Packed { msgpack: Bytes::copy_from_slice(&to_msgpack(fields)), tree: OnceLock::new() }))
     }
 
     fn unpack(&self) -> Map<String, Value> {
@@ -128,7 +118,7 @@ impl Default for Custom {
 impl PartialEq for Custom {
     /// The keys are sorted, so equal data has one encoding.
     fn eq(&self, other: &Self) -> bool {
-        self.0.msgpack == other.0.msgpack && self.0.is_silent == other.0.is_silent
+        self.0.msgpack == other.0.msgpack
     }
 }
 

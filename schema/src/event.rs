@@ -86,27 +86,45 @@ pub enum EventBody {
     HistoryDropped { after: u64, through: u64, ordinal: u64 },
 }
 
-/// Its serialised form also has the flag `silent`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 pub struct Message {
-    /// Markdown; a mention is `<@user-id>`.
+    /// Markdown; a mention is `<@user-id>`. It is empty in a message that has only custom data.
     pub text: String,
     /// Seq of the message that this one replies to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply: Option<u64>,
     /// Source metadata, for imported messages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
     /// Files uploaded to this room, at most 10. If the sender gave no text, `text` lists their names, one per line.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
     /// Set on a thread reply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<Thread>,
     /// Application data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub custom: Option<Custom>,
     /// The import converted `text` to our Markdown. Other imported text may contain Slack's markup.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub converted: bool,
     /// Whether this differs from what the author sent: the before-send hook changed it, or `text` is that of a later edit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rewritten: bool,
     /// The content of an end-to-end encrypted message. `text` is then a placeholder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted: Option<Box<Ciphertext>>,
+    /// Whether the backend sent it without an unread count, a mention or a notification.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub silent: bool,
+}
+
+impl Message {
+    /// Whether the message has custom data and nothing to read.
+    pub fn is_custom_only(&self) -> bool {
+        self.text.trim().is_empty() && self.attachments.is_empty() && self.custom.as_ref().is_some_and(|custom| !custom.is_empty())
+    }
 }
 
 /// Source metadata of an imported message.

@@ -92,7 +92,7 @@ impl Event {
     }
 
     pub fn is_silent_message(&self) -> bool {
-        matches!(&self.body, EventBody::Message(message) if message.is_silent())
+        matches!(&self.body, EventBody::Message(message) if message.silent)
     }
 
     /// Whether this is an edit that an import made.
@@ -231,8 +231,8 @@ fn origin_bytes(origin: Option<&Origin>) -> usize {
 
 fn message_bytes(message: &Message) -> usize {
     const FIELD_NAMES: usize = 64;
-    let Message { text, reply: _, origin, attachments, thread, custom, rewritten, converted, encrypted } = message;
-    let is_plain = attachments.is_empty() && thread.is_none() && custom.is_none() && !rewritten && !converted;
+    let Message { text, reply: _, origin, attachments, thread, custom, rewritten, converted, encrypted, silent } = message;
+    let is_plain = attachments.is_empty() && thread.is_none() && custom.is_none() && !rewritten && !converted && !silent;
     let content = if is_plain { 0 } else { FIELD_NAMES + crate::wire::to_msgpack(&(attachments, thread, custom)).len() };
     text.len() + origin_bytes(origin.as_ref()) + content + encrypted.as_ref().map_or(0, |encrypted| FIELD_NAMES + encrypted.payload.len())
 }

@@ -29,7 +29,6 @@ pub mod rest;
 pub mod resume;
 pub mod routes;
 pub mod server;
-mod silent;
 pub mod timing;
 pub mod viewer;
 pub mod wire;

@@ -23,7 +23,7 @@ impl Mentions {
     /// silent ones and their edits nobody.
     pub fn of(event: &Event) -> Option<Self> {
         let (seq, text, is_imported) = match &event.body {
-            EventBody::Message(message) if message.is_silent() => return None,
+            EventBody::Message(message) if message.silent => return None,
             EventBody::Message(message) => (event.seq, &message.text, message.origin.is_some()),
             EventBody::Edit { silent: true, .. } => return None,
             EventBody::Edit { target, text, .. } => (*target, text, event.is_imported_edit()),

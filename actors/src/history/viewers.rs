@@ -134,7 +134,7 @@ pub(crate) fn apply_edit(entry: &mut ViewerEntry, edit: &Event) {
             message.rewritten = true;
             entry.edited_at = Some(edit.at);
         }
-        EventBody::EditCustom { target, custom } if *target == seq => message.replace_custom(custom),
+        EventBody::EditCustom { target, custom } if *target == seq => message.custom = Some(custom.clone()),
         _ => {}
     }
 }

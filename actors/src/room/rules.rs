@@ -313,7 +313,7 @@ impl Evaluation<'_> {
         if !encryption::is_call_record(self.user, &message) {
             encryption::check(self.state, message.encrypted.as_deref())?;
         }
-        if message.is_silent() && message.thread.is_some() {
+        if message.silent && message.thread.is_some() {
             return refuse(RequestError::bad_request("field `silent`: not possible for a thread reply"));
         }
         match message.origin {

@@ -81,7 +81,7 @@ async fn pages_list_each_room_once_by_recent_activity() {
 }
 
 fn silent(text: String) -> RoomCommand {
-    RoomCommand::post(schema::event::Message { text, ..Default::default() }.with_silent(true))
+    RoomCommand::post(schema::event::Message { text, silent: true, ..Default::default() })
 }
 
 async fn only_entry(fixture: &TestNode, member: u8) -> InboxEntry {

@@ -36,7 +36,7 @@ impl Consumer for Questions {
     fn wants(&self, event: &Event) -> bool {
         let EventBody::Message(message) = &event.body else { return event.body.removed() == Some(UserId::ASSISTANT) };
         let is_from_user = message.origin.is_none() && ![UserId::ASSISTANT, UserId::SYSTEM].contains(&event.user);
-        let is_spoken = !message.is_silent() && !message.is_custom_only();
+        let is_spoken = !message.silent && !message.is_custom_only();
         is_from_user && is_spoken && (mentions_assistant(&message.text) || is_private_chat(event.room, event.user))
     }
 

@@ -62,7 +62,7 @@ fn as_posted(event: &Event, users: &HashMap<UserId, Participant>) -> Option<Fini
         reply: message.reply,
         thread: current.thread,
         attachments: current.attachments,
-        custom: message.custom_data().cloned(),
+        custom: message.custom.clone(),
         reactions: Vec::new(),
         pinned: false,
         encrypted: message.encrypted.is_some(),

@@ -51,7 +51,7 @@ impl Consumer for Events {
             {
                 false
             }
-            EventBody::Message(message) => message.origin.is_none() && !message.is_silent() && !crate::documents::is_announcement(event),
+            EventBody::Message(message) => message.origin.is_none() && !message.silent && !crate::documents::is_announcement(event),
             EventBody::Edit { text, silent, .. } => text.contains("<@") && !silent && !event.is_imported_edit(),
             EventBody::React { on, .. } => *on && !event.cmid.is_imported(),
             EventBody::Member { role, .. } => role.is_some(),

@@ -51,7 +51,7 @@ impl Notifier {
             author: event.user,
             searchable: preview::searchable(current),
             imported: message.is_some_and(|message| message.origin.is_some()),
-            silent: message.is_some_and(|message| message.is_silent()),
+            silent: message.is_some_and(|message| message.silent),
             mentioned: mention::mentions(current, mention::USERS_MAX),
             mentions_channel,
             mentions_here: !mentions_channel && mention::mentions_all(current),

@@ -22,6 +22,7 @@ impl Event {
                 converted: _,
                 rewritten: _,
                 encrypted: _,
+                silent: _,
             })
             | EventBody::Edit { target: _, text: _, silent: _ }
             | EventBody::EditCustom { target: _, custom: _ }

@@ -77,7 +77,7 @@ fn events_match_the_golden_files() {
     let mut samples = bodies();
     // Not among `bodies`, from which the golden block and fold are built.
     let custom = schema::wire::from_json(br#"{"loot":7}"#).ok();
-    samples.push(("message_silent", EventBody::Message(Message { custom, ..Message::default() }.with_silent(true))));
+    samples.push(("message_silent", EventBody::Message(Message { custom, silent: true, ..Message::default() })));
     samples.push(("member_previous", EventBody::Member { user: bob(), role: Some(Role::Moderator), members: 2, previous: Some(3) }));
     samples.push(("edit_silent", EventBody::Edit { target: 3, text: TEXT.into(), silent: true }));
     for (name, body) in &samples {

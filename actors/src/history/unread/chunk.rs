@@ -38,7 +38,7 @@ impl Chunk {
         let mut chunk = Self { after, deleted: Vec::new(), floor: 0, runs: Vec::new() };
         for (previous, event) in events.iter().zip(events.iter().skip(1)) {
             match &event.body {
-                EventBody::Message(message) if message.is_silent() || message.origin.is_some() => chunk.push(event.seq, Audience::Nobody),
+                EventBody::Message(message) if message.silent || message.origin.is_some() => chunk.push(event.seq, Audience::Nobody),
                 EventBody::Message(message) => {
                     let is_thread_only = message.thread.is_some_and(|thread| !thread.broadcast);
                     chunk.push(event.seq, Audience::AllBut { author: event.user, is_thread_only });

@@ -155,7 +155,7 @@ impl Archive<'_> {
             for event in page.events {
                 let (EventBody::Message(posted), Some(state)) = (event.body, fold.messages.remove(&event.seq)) else { continue };
                 let Some(text) = state.text else { continue };
-                let custom = edited_custom.remove(&event.seq).or_else(|| posted.custom_data().cloned());
+                let custom = edited_custom.remove(&event.seq).or_else(|| posted.custom.clone());
                 let mut message = Message {
                     key: event.seq.to_string(),
                     at: posted.origin.as_ref().map_or(event.at, |origin| origin.at),

@@ -271,7 +271,7 @@ impl Target {
             }
             EventBody::Message(message) => {
                 self.latest_at = self.latest_at.max(event.sent_at());
-                if message.origin.is_none() && !message.is_silent() {
+                if message.origin.is_none() && !message.silent {
                     self.live.note_message(event);
                     self.live.threads.extend(message.thread.map(|thread| thread.root));
                 }

@@ -170,7 +170,7 @@ fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) 
     if user == UserId::SYSTEM {
         refuse_call_record(custom.as_ref())?;
     }
-    let mut message = Message { text, reply, thread, custom, attachments, ..Message::default() }.with_silent(silent);
+    let mut message = Message { text, reply, thread, custom, attachments, silent, ..Message::default() };
     let Some(BatchOrigin { at, thread, broadcast, reply }) = origin else {
         let cmid = key.is_given().then(|| key.cmid(user, room, None));
         return Ok(Post::New(Item::Submit { user, room, cmid, command: RoomCommand::post(message) }));

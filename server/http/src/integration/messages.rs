@@ -41,7 +41,7 @@ pub async fn post_system(
 ) -> Result<Json<Committed>, Problem> {
     let SystemMessage { text, reply, thread, custom, silent } = body;
     refuse_call_record(custom.as_ref())?;
-    let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() }.with_silent(silent));
+    let act = RoomCommand::post(Message { text, reply, thread, custom, silent, ..Message::default() });
     submit(&http, UserId::SYSTEM, room, &header, act).await
 }
 
@@ -107,5 +107,5 @@ pub(super) fn own_key(key: Option<&str>) -> Result<Option<Key>, RequestError> {
 }
 
 fn post_command(ServerMessage { text, reply, thread, custom, silent, .. }: ServerMessage) -> RoomCommand {
-    RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() }.with_silent(silent))
+    RoomCommand::post(Message { text, reply, thread, custom, silent, ..Message::default() })
 }
