@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use schema::error::RequestError;
 use schema::limits::NAME_CHARS_MAX;
-use schema::record::{Record, SectionsRow, StoredSections};
+use schema::record::{Record, SectionsRow};
 use schema::rest::{SetSidebarSections, SidebarSection, SidebarSections};
 use schema::{ErrorCode, UserId};
 use serde_json::{Value, json};
@@ -23,8 +23,8 @@ pub struct Sections {
 }
 
 /// The row also holds the user's hidden rooms.
-pub(crate) fn empty(user: UserId) -> StoredSections {
-    StoredSections { record: SectionsRow { user, ..SectionsRow::default() }, ..StoredSections::default() }
+pub(crate) fn empty(user: UserId) -> SectionsRow {
+    SectionsRow { user, ..SectionsRow::default() }
 }
 
 impl Sections {
@@ -33,15 +33,14 @@ impl Sections {
     }
 
     pub async fn get(&self, user: UserId) -> Result<SidebarSections, RequestError> {
-        let row = rows::load(&self.host, empty(user)).await?.record;
+        let row = rows::load(&self.host, empty(user)).await?;
         Ok(SidebarSections { version: row.version, sections: row.sections })
     }
 
     /// A request that changes nothing succeeds with any version, so it can be retried.
     pub async fn set(&self, user: UserId, request: SetSidebarSections) -> Result<SidebarSections, RequestError> {
         validate(&request.sections)?;
-        let replace = |stored: &mut StoredSections| {
-            let row = &mut stored.record;
+        let replace = |row: &mut SectionsRow| {
             if row.sections != request.sections {
                 if row.version != request.version {
                     return Err(RequestError::new(ErrorCode::IdConflict, "field `version`: the sections have changed; read them again"));

@@ -112,7 +112,7 @@ server_events! {
         peer: Option<UserId>,
         members: u32,
         /// Number of members online. If 0, an `online` event follows with the count.
-        #[serde(default, skip_serializing_if = "is_zero")]
+        #[serde(default, skip_serializing_if = "crate::wire::is_default")]
         online: u32,
         /// The seq of the event that turned on end-to-end encryption.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -195,8 +195,4 @@ server_events! {
     }
     /// The response to `rpc`. `data` is JSON text.
     RpcResponse { id: u32, data: String }
-}
-
-pub(crate) fn is_zero(count: &u32) -> bool {
-    *count == 0
 }

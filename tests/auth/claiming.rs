@@ -25,7 +25,7 @@ async fn start() -> TestAuth {
 /// Returns the account and its claim code.
 async fn import(node: &TestAuth, name: &str) -> (UserId, String) {
     let user = node.auth.add_placeholder(UserId(Uuid::now_v7()), name, "").await.unwrap().id;
-    node.records.store(&ImportedAuthor { user, email: Some(ADDRESS.into()), mailed: None }, Expect::Any).await.unwrap();
+    node.records.store(&ImportedAuthor { user, email: Some(ADDRESS.into()), ..ImportedAuthor::default() }, Expect::Any).await.unwrap();
     (user, node.auth.create_claim_code(UserId::SYSTEM, user).await.unwrap().code)
 }
 
@@ -150,7 +150,7 @@ async fn a_claiming_identity_limits_links_and_is_suspended_by_a_reset() {
 async fn an_address_claims_through_a_listed_provider_and_ends_the_code() {
     let node = start().await;
     for id in 1..=1000 {
-        let author = ImportedAuthor { user: UserId(Uuid::from_u128(id)), email: None, mailed: None };
+        let author = ImportedAuthor { user: UserId(Uuid::from_u128(id)), email: None, ..ImportedAuthor::default() };
         node.records.store(&author, Expect::Any).await.unwrap();
     }
     let (user, link) = import(&node, "kim").await;
@@ -166,7 +166,10 @@ async fn claims_by_address_share_a_scan_and_still_see_later_imports() {
     let node = start().await;
     let add = async |name: &str| {
         let (user, _) = import(&node, name).await;
-        node.records.store(&ImportedAuthor { user, email: Some(format!("{name}@corp.test")), mailed: None }, Expect::Any).await.unwrap();
+        node.records
+            .store(&ImportedAuthor { user, email: Some(format!("{name}@corp.test")), ..ImportedAuthor::default() }, Expect::Any)
+            .await
+            .unwrap();
         user
     };
     let claim = async |name: &str| {

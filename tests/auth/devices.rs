@@ -86,7 +86,7 @@ async fn a_new_key_takes_over_and_renews_the_login_unless_its_rights_differ() {
         node.advance_ms(days * DAY_MS);
         assert_eq!(issue(&node, new_key, ada, &phone).await, first);
         let (session, _) = node.records.fetch::<Granted<Login>>(Login::key_of(ada, first.login)).await.unwrap().unwrap();
-        assert_eq!(session.extra.grant.unwrap().issuer, new_key.issuer);
+        assert_eq!(session.grant.unwrap().issuer, new_key.issuer);
     }
     assert!(is_listed(&node, first).await, "the login has outlasted `auth.refresh_days`");
     for other in [key(3, Ceiling::Chat), Delegation { issuer: Issuer::Server, ..new_key }] {

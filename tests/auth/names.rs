@@ -108,7 +108,7 @@ async fn a_status_expires_and_its_successor_does_not() {
     let status = |text: &str, status_until| ChangeProfile { status_text: Some(text.into()), status_until, ..ChangeProfile::default() };
     let current = async || {
         let row = node.auth.current_settings(vec![user]).await.unwrap().remove(0);
-        (row.record.status_text, row.extra.status_until)
+        (row.status_text, row.status_until)
     };
     let until = Some(now_ms() + 3_600_000);
     node.auth.change_profile(user, status("At lunch", until)).await.unwrap();

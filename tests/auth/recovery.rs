@@ -26,7 +26,7 @@ async fn signs_in(node: &TestAuth, user: UserId, issuer: &str) -> bool {
 /// Stores the list as release 0.3.0 does, without an origin or grants.
 async fn store_older_list(node: &TestAuth, user: UserId, issuers: &[&str]) {
     let identities = issuers.iter().copied().map(at).collect();
-    node.records.store(&ManagedAccount { user, identities }, Expect::Any).await.unwrap();
+    node.records.store(&ManagedAccount { user, identities, ..ManagedAccount::default() }, Expect::Any).await.unwrap();
 }
 
 fn permit(node: &TestAuth, issuers: &[&str]) {

@@ -8,7 +8,7 @@ use cluster::NodeId;
 use futures_util::future::{join_all, try_join_all};
 use schema::RoomId;
 use schema::peer::{PeerRequest, PeerResponse};
-use schema::record::{RoomHead, StoredRoomHead};
+use schema::record::RoomHead;
 use store::memory::{Bounds, Cache};
 use store::records::decode;
 use store::{Error, Range};
@@ -103,7 +103,7 @@ impl Reader {
             // Rooms that are left out here are read one by one, so that an unreadable head affects no other.
             let stored = empty_if_damaged(self.env.records.scan_all(ranges).await)?;
             for ((index, room, slot, grant, generation), rows) in batch.iter().copied().zip(stored) {
-                let Ok(row) = rows.first().map(decode::<StoredRoomHead>).transpose() else { continue };
+                let Ok(row) = rows.first().map(decode::<RoomHead>).transpose() else { continue };
                 let activity = row.map_or((0, 0, 0), stored_activity);
                 self.tails.slot(slot).cache_head(grant, generation, (room, activity.0));
                 self.activity.0.insert(room, activity);
@@ -114,7 +114,7 @@ impl Reader {
     }
 }
 
-fn stored_activity(row: StoredRoomHead) -> Activity {
-    let RoomHead { head, ordinal, at, .. } = row.record;
-    (head, ordinal, row.extra.sent_at.map_or(at, |sent_at| sent_at.min(at)))
+fn stored_activity(row: RoomHead) -> Activity {
+    let RoomHead { head, ordinal, at, sent_at, .. } = row;
+    (head, ordinal, sent_at.map_or(at, |sent_at| sent_at.min(at)))
 }

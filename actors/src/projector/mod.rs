@@ -11,7 +11,7 @@ mod trim;
 
 use std::collections::HashMap;
 
-use schema::record::{Key, RequestKey, RoomHead, RoomHeadExtra, StoredRoomHead};
+use schema::record::{Key, RequestKey, RoomHead};
 use schema::{Event, SlotId};
 use store::{Error, Records, Write};
 
@@ -52,11 +52,8 @@ pub(crate) async fn write_all(records: &dyn Records, writes: Vec<Write>) -> Resu
 }
 
 fn head_row(slot: SlotId, event: &Event) -> Write {
-    let record = RoomHead { slot, room: event.room, head: event.seq, ordinal: event.ordinal, at: event.at };
-    match event.origin() {
-        Some(origin) => Write::put(&StoredRoomHead { record, extra: RoomHeadExtra { sent_at: Some(origin.at) } }, event.seq),
-        None => Write::put(&record, event.seq),
-    }
+    let sent_at = event.origin().map(|origin| origin.at);
+    Write::put(&RoomHead { slot, room: event.room, head: event.seq, ordinal: event.ordinal, at: event.at, sent_at }, event.seq)
 }
 
 /// Keeps only the winning write for each key.

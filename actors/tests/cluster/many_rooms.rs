@@ -23,7 +23,7 @@ async fn seed_rooms(cluster: &TestCluster, user: UserId, count: u64) {
         let slot = cluster.node(1).node.reader().slot(room);
         writes.extend([
             Write::put(&RoomRow { room, kind: RoomKind::Group, pair: None }, 1),
-            Write::put(&RoomHead { slot, room, head: 1, ordinal: 0, at: number }, 1),
+            Write::put(&RoomHead { slot, room, head: 1, ordinal: 0, at: number, sent_at: None }, 1),
             Write::put(&MemberRow { room, user, role, seq: 1 }, 1),
             Write::put(&RoomListEntry { user, room, role, seq: 1 }, 1),
             Write::put(&DraftRow { user, room, text: "unsent".into(), unread_from: None }, 1),

@@ -175,7 +175,7 @@ async fn custom_data_reaches_viewers_only_while_the_access_shows_it() {
     let (room, owner, node) = (open_room(&cluster).await, cluster.node(1), cluster.node(2));
     let set_custom = async |json: &str| {
         let custom: Custom = schema::wire::from_json(json.as_bytes()).unwrap();
-        cluster.store.store(&RoomAppData { room, external_id: None, custom: Some(custom.clone()) }, Expect::Any).await.unwrap();
+        cluster.store.store(&RoomAppData { custom: Some(custom.clone()), ..RoomAppData::empty(room) }, Expect::Any).await.unwrap();
         owner.node.send_notice(Audience::Room(room), "room_data".into(), String::new());
         custom
     };

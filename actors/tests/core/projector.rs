@@ -115,7 +115,7 @@ fn a_round_writes_history_in_key_order_and_one_head_per_room() {
     run_to_completion(projector.flush()).unwrap();
 
     let mut expected: Vec<Write> = events.iter().map(|event| Write::put(&record::HistoryRow(Event::clone(event)), event.seq)).collect();
-    let head = |event: &Arc<Event>| record::RoomHead { slot: SlotId(0), room: event.room, head: 200, ordinal: 200, at: 200 };
+    let head = |event: &Arc<Event>| record::RoomHead { slot: SlotId(0), room: event.room, head: 200, ordinal: 200, at: 200, sent_at: None };
     expected.extend(events[..2].iter().map(|event| Write::put(&head(event), 200)));
     expected.sort_by(|left, right| left.key.cmp(&right.key));
     assert_eq!(*written.lock(), expected);

@@ -224,7 +224,7 @@ async fn the_oldest_direct_rooms_give_way_at_the_limit_of_a_connection() {
     for at in 1..=limits::CONNECTED_ROOMS_MAX as u64 + 1 {
         let room = direct(at);
         writes.push(Write::put(&RoomRow { room, kind: RoomKind::Direct, pair: Some((user(2), member)) }, 1));
-        writes.push(Write::put(&RoomHead { slot: SLOT, room, head: 1, ordinal: 0, at }, 1));
+        writes.push(Write::put(&RoomHead { slot: SLOT, room, head: 1, ordinal: 0, at, sent_at: None }, 1));
         writes.push(Write::put(&MemberRow { room, user: member, role: Role::Owner, seq: 1 }, 1));
         writes.push(Write::put(&RoomListEntry { user: member, room, role: Role::Owner, seq: 1 }, 1));
     }

@@ -3,7 +3,7 @@
 use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::error::RequestError;
-use schema::record::{AssistantRoom, Authorship, Extended};
+use schema::record::AssistantRoom;
 use schema::rest::{AssistantState, RoomAssistant, UpdateRoomAssistant};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
@@ -66,10 +66,10 @@ impl Assistant {
             }
             Some(true) | None => None,
         };
-        let change = |row: &mut Authored| {
-            row.record.enabled_at = enabled_at.unwrap_or(row.record.enabled_at);
-            if let Some(text) = update.instructions.as_deref().map(str::trim).filter(|text| *text != row.record.instructions) {
-                (row.record.instructions, row.extra.author) = (text.to_owned(), Some(user));
+        let change = |row: &mut AssistantRoom| {
+            row.enabled_at = enabled_at.unwrap_or(row.enabled_at);
+            if let Some(text) = update.instructions.as_deref().map(str::trim).filter(|text| *text != row.instructions) {
+                (row.instructions, row.author) = (text.to_owned(), Some(user));
             }
         };
         rows::edit(&self.host, empty(room), change).await?;
@@ -133,16 +133,14 @@ impl Assistant {
 
     /// Any removal turns the assistant off, so that an ordinary member cannot turn it on again by inviting it.
     pub(super) async fn handle_removal(&self, room: RoomId, seq: u64) -> Result<(), RequestError> {
-        rows::edit(&self.host, empty(room), |row| row.record.enabled_at = row.record.enabled_at.filter(|at| *at > seq)).await?;
+        rows::edit(&self.host, empty(room), |row| row.enabled_at = row.enabled_at.filter(|at| *at > seq)).await?;
         self.host.signal_room(room, CHANGED_SIGNAL, "");
         Ok(())
     }
 }
 
-type Authored = Extended<AssistantRoom, Authorship>;
-
-fn empty(room: RoomId) -> Authored {
-    Extended { record: AssistantRoom { room, ..AssistantRoom::default() }, extra: Authorship::default() }
+fn empty(room: RoomId) -> AssistantRoom {
+    AssistantRoom { room, ..AssistantRoom::default() }
 }
 
 /// The instructions of a user's direct room with the assistant, and those that the user wrote for other rooms.
@@ -154,9 +152,9 @@ impl RoomData for PersonalInstructions {
     }
 
     fn erase_author(&self, room: RoomId, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        let clear = move |row: &mut Authored| {
-            if row.extra.author.take_if(|author| *author == user).is_some() {
-                row.record.instructions.clear();
+        let clear = move |row: &mut AssistantRoom| {
+            if row.author.take_if(|author| *author == user).is_some() {
+                row.instructions.clear();
             }
         };
         Box::pin(async move { Ok(rows::edit(&self.0, empty(room), clear).await.map(drop)?) })

@@ -5,7 +5,7 @@
 use std::collections::HashSet;
 
 use schema::error::RequestError;
-use schema::record::{Record, StoredSections};
+use schema::record::{Record, SectionsRow};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
 
@@ -34,7 +34,7 @@ impl HiddenRooms {
     }
 
     pub(super) async fn list(&self, user: UserId) -> Result<Vec<Entry>, store::Error> {
-        Ok(rows::load(&self.host, empty(user)).await?.extra.hidden)
+        Ok(rows::load(&self.host, empty(user)).await?.hidden)
     }
 
     /// Does nothing if the room has a message after the ordinal `seen`.
@@ -49,9 +49,9 @@ impl HiddenRooms {
             return Ok(());
         }
         let ended = self.ended(user).await?;
-        let change = |row: &mut StoredSections| {
-            row.extra.hidden.retain(|entry| !ended.contains(entry));
-            insert(&mut row.extra.hidden, (room, ordinal))
+        let change = |row: &mut SectionsRow| {
+            row.hidden.retain(|entry| !ended.contains(entry));
+            insert(&mut row.hidden, (room, ordinal))
         };
         rows::modify(&self.host, empty(user), change).await?;
         self.host.signal_user(user, SIGNAL, room.to_string());
@@ -59,7 +59,7 @@ impl HiddenRooms {
     }
 
     pub async fn unhide(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
-        rows::edit(&self.host, empty(user), |row| row.extra.hidden.retain(|(other, _)| *other != room)).await?;
+        rows::edit(&self.host, empty(user), |row| row.hidden.retain(|(other, _)| *other != room)).await?;
         self.host.signal_user(user, SIGNAL, room.to_string());
         Ok(())
     }

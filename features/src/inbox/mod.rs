@@ -6,7 +6,7 @@ mod selection;
 
 use std::collections::{BTreeSet, HashMap};
 
-use schema::record::{ManagedAccount, RoomAppData, StoredRoomData, User};
+use schema::record::{ManagedAccount, RoomAppData, User};
 use schema::rest::Participant;
 use schema::{RoomId, UserId};
 
@@ -77,8 +77,8 @@ pub async fn participants_for(
 }
 
 /// The external ID, custom data and labels of each room, in the same order.
-pub async fn stored_room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<StoredRoomData>, store::Error> {
+pub async fn stored_room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<RoomAppData>, store::Error> {
     let keys = rooms.iter().map(|room| RoomAppData::key_of(*room)).collect();
-    let rows = host.labels::<StoredRoomData>(keys).await?;
+    let rows = host.labels::<RoomAppData>(keys).await?;
     Ok(rows.into_iter().map(Option::unwrap_or_default).collect())
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::error::RequestError;
-use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, FullWebhookRecord, WebhookRecord};
+use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, WebhookRecord};
 use schema::{IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
 
@@ -21,7 +21,7 @@ const RETRY: Duration = Duration::from_secs(1);
 #[derive(Default, PartialEq)]
 pub(crate) struct Snapshot {
     pub keys: HashMap<IntegrationId, Arc<ApiKeyRecord>>,
-    pub webhooks: HashMap<IntegrationId, Arc<FullWebhookRecord>>,
+    pub webhooks: HashMap<IntegrationId, Arc<WebhookRecord>>,
     pub before_send: Option<BeforeSendRecord>,
     pub bots: Vec<UserId>,
     pub commands: Vec<CommandRecord>,
@@ -70,14 +70,14 @@ impl Registry {
         let _reloading = self.reloading.lock().await;
         let (keys, webhooks, before_send, bots, commands) = tokio::try_join!(
             rows::list::<ApiKeyRecord>(&self.host, ApiKeyRecord::partition()),
-            rows::list::<FullWebhookRecord>(&self.host, WebhookRecord::partition()),
+            rows::list::<WebhookRecord>(&self.host, WebhookRecord::partition()),
             rows::get::<BeforeSendRecord>(&self.host, BeforeSendRecord::key_of()),
             rows::list::<BotRecord>(&self.host, BotRecord::partition()),
             rows::list::<CommandRecord>(&self.host, CommandRecord::partition()),
         )?;
         let snapshot = Snapshot {
             keys: keys.into_iter().map(|key| (key.id, Arc::new(key))).collect(),
-            webhooks: webhooks.into_iter().map(|stored| (stored.record.webhook.id, Arc::new(stored))).collect(),
+            webhooks: webhooks.into_iter().map(|stored| (stored.webhook.id, Arc::new(stored))).collect(),
             before_send,
             bots: bots.into_iter().map(|bot| bot.user).collect(),
             commands,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::error::{Reason, RequestError};
 use schema::event::Message;
-use schema::record::{Installation, Restored, StoredScheduled};
+use schema::record::{Installation, Restored, ScheduledRow};
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
@@ -103,9 +103,9 @@ impl Scheduled {
         if refusal.is_some() {
             self.replace(user, message, ScheduledMessage { state: ScheduledState::Failed, failure: refusal, ..message.clone() }).await?;
         } else {
-            let remove = |row: &mut StoredScheduled| {
-                row.record.messages.retain(|other| other.id != message.id);
-                row.extra.set_grant(message.id, None);
+            let remove = |row: &mut ScheduledRow| {
+                row.messages.retain(|other| other.id != message.id);
+                row.set_grant(message.id, None);
             };
             rows::edit(&self.host, empty(user), remove).await?;
         }
@@ -119,8 +119,8 @@ impl Scheduled {
             return Err(RequestError::new(ErrorCode::Forbidden, "your account was disabled at the scheduled time"));
         }
         let recovery = credentials::recovery(self.host.records(), user).await?;
-        if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.extra.grant(message.id)) {
-            return Err(RequestError::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
+        if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.grant(message.id)) {
+            return Err(RequestError::new(ErrorCode::Forbidden, schema::record::ScheduledRow::SUSPENDED));
         }
         if self.was_due_before_restore(message).await? {
             return Err(RequestError::new(ErrorCode::Forbidden, OVERDUE_AT_RESTORE));
@@ -163,7 +163,7 @@ impl Scheduled {
     /// Stores `next` if the list still has `message`, claimed or not.
     async fn replace(&self, user: UserId, message: &ScheduledMessage, next: ScheduledMessage) -> Result<bool, RequestError> {
         let claimed = sending(message);
-        let swap = |StoredScheduled { record: row, .. }: &mut StoredScheduled| {
+        let swap = |row: &mut ScheduledRow| {
             let Some(stored) = row.messages.iter_mut().find(|stored| **stored == *message || **stored == claimed) else { return Ok(false) };
             stored.clone_from(&next);
             Ok(true)

@@ -6,7 +6,7 @@ use quick_cache::sync::Cache;
 use schema::authz::Action;
 use schema::error::{Reason, RequestError};
 use schema::id::ScheduledId;
-use schema::record::{Grant, Issuer, Record, ScheduledRow, StoredScheduled};
+use schema::record::{Grant, Issuer, Record, ScheduledRow};
 use schema::rest::{ScheduleMessage, ScheduledMessage, ScheduledMessages, ScheduledState};
 use schema::{ErrorCode, FileId, UserId};
 use serde_json::{Value, json};
@@ -38,8 +38,8 @@ pub struct Scheduled {
     pub(super) locks: Arc<Cache<UserId, Arc<Mutex<()>>>>,
 }
 
-pub(super) fn empty(user: UserId) -> StoredScheduled {
-    StoredScheduled { record: ScheduledRow { user, messages: Vec::new() }, extra: Default::default() }
+pub(super) fn empty(user: UserId) -> ScheduledRow {
+    ScheduledRow { user, ..ScheduledRow::default() }
 }
 
 impl Scheduled {
@@ -53,7 +53,7 @@ impl Scheduled {
     }
 
     pub async fn list(&self, user: UserId) -> Result<ScheduledMessages, RequestError> {
-        let row = rows::load(&self.host, empty(user).record).await?;
+        let row = rows::load(&self.host, empty(user)).await?;
         Ok(ScheduledMessages { messages: row.messages })
     }
 
@@ -76,7 +76,7 @@ impl Scheduled {
         let message =
             ScheduledMessage { id, room, at, text, reply, attachments, thread, custom, state: ScheduledState::Waiting, failure: None };
         self.check(user, &message).await?;
-        let change = |row: Option<StoredScheduled>| self.prepare(row.unwrap_or_else(|| empty(user)), &message, grant);
+        let change = |row: Option<ScheduledRow>| self.prepare(row.unwrap_or_else(|| empty(user)), &message, grant);
         let written = rows::transact(self.host.records(), empty(user).key(), change).await;
         let unused = timer::after_write(&self.queue, user, at, written).await?;
         self.host.signal_user(user, SIGNAL, "");
@@ -110,12 +110,11 @@ impl Scheduled {
     /// Secures the message's files and job. Returns the row to store, and the files that it no longer needs.
     async fn prepare(
         &self,
-        stored: StoredScheduled,
+        mut row: ScheduledRow,
         message: &ScheduledMessage,
         grant: Grant,
-    ) -> Result<(Option<StoredScheduled>, Vec<FileId>), RequestError> {
-        let StoredScheduled { record: mut row, mut extra } = stored;
-        extra.set_grant(message.id, Some(grant));
+    ) -> Result<(Option<ScheduledRow>, Vec<FileId>), RequestError> {
+        row.set_grant(message.id, Some(grant));
         if self.is_posted(row.user, message).await? {
             return Err(already_sent());
         }
@@ -126,7 +125,7 @@ impl Scheduled {
             timer::before_write(&self.queue, row.user, message.at).await?;
         }
         let unused = replaced.map(|old| unused_files(&row, &old)).unwrap_or_default();
-        Ok((Some(StoredScheduled { record: row, extra }), unused))
+        Ok((Some(row), unused))
     }
 
     pub(super) async fn hold_files(&self, user: UserId, message: &ScheduledMessage) -> Result<(), RequestError> {
@@ -136,9 +135,9 @@ impl Scheduled {
     }
 
     pub async fn cancel(&self, user: UserId, id: ScheduledId) -> Result<(), RequestError> {
-        let remove = |StoredScheduled { record: row, extra }: &mut StoredScheduled| {
+        let remove = |row: &mut ScheduledRow| {
             let index = position(row, id)?;
-            extra.set_grant(id, None);
+            row.set_grant(id, None);
             let old = row.messages.remove(index);
             if old.state == ScheduledState::Sending { Err(already_sent()) } else { Ok((old.room, unused_files(row, &old))) }
         };
@@ -148,13 +147,13 @@ impl Scheduled {
     }
 
     pub async fn send_now(&self, user: UserId, id: ScheduledId) -> Result<(), RequestError> {
-        position(&rows::load(&self.host, empty(user).record).await?, id)?;
+        position(&rows::load(&self.host, empty(user)).await?, id)?;
         let grant = self.current_grant(user).await?;
         let now = now_ms();
-        let make_due = |StoredScheduled { record: row, extra }: &mut StoredScheduled| {
+        let make_due = |row: &mut ScheduledRow| {
             if let Some(message) = row.messages.iter_mut().find(|message| message.id == id && message.state != ScheduledState::Sending) {
                 (message.at, message.state, message.failure) = (now, ScheduledState::Waiting, None);
-                extra.set_grant(id, Some(grant));
+                row.set_grant(id, Some(grant));
             }
             row.messages.sort_by_key(|message| message.at);
         };

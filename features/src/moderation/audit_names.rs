@@ -52,7 +52,7 @@ impl AuditNames {
         let snapshot = self.registry.current();
         let keys = entries.iter().filter_map(|entry| if let AuditActor::ApiKey(key) = &entry.actor { key.parse().ok() } else { None });
         let name_of = |id: IntegrationId| match snapshot.webhooks.get(&id).filter(|_| scope == SERVER) {
-            Some(stored) => url::Url::parse(&stored.record.webhook.url).ok()?.host_str().map(str::to_owned),
+            Some(stored) => url::Url::parse(&stored.webhook.url).ok()?.host_str().map(str::to_owned),
             None => snapshot.keys.get(&id).map(|key| key.name.clone()),
         };
         let ids = targets::<IntegrationId>(entries, &["key", "webhook"]).into_iter().chain(keys);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use schema::authz::Denials;
 use schema::error::RequestError;
-use schema::record::{RoomExtra, StoredRoomData};
+use schema::record::RoomAppData;
 use schema::rest::{PutRoomType, RoomType};
 use schema::{ErrorCode, RoomId};
 use uuid::Uuid;
@@ -90,8 +90,8 @@ impl RoomTypes {
     }
 
     async fn change(&self, scope: RoomId, change: impl Fn(&mut Vec<RoomType>) -> Result<(), RequestError>) -> Result<(), RequestError> {
-        let apply = |row: &mut StoredRoomData| change(&mut row.extra.room_types);
-        let changed = rows::modify(&self.host, RoomExtra::empty_row(scope), apply).await;
+        let apply = |row: &mut RoomAppData| change(&mut row.room_types);
+        let changed = rows::modify(&self.host, RoomAppData::empty(scope), apply).await;
         // A write whose outcome is unknown may have happened.
         if !changed.as_ref().is_err_and(|error| matches!(error.code, ErrorCode::BadRequest | ErrorCode::NotFound)) {
             self.settings.cache.invalidate(scope.0);
@@ -101,8 +101,8 @@ impl RoomTypes {
 
     /// Sets or removes the room's type. The caller must have checked the name with `require_usable`.
     pub(crate) async fn assign(&self, room: RoomId, name: Option<String>) -> Result<(), RequestError> {
-        let set = |row: &mut StoredRoomData| row.extra.room_type.clone_from(&name);
-        let written = rows::edit(&self.host, RoomExtra::empty_row(room), set).await;
+        let set = |row: &mut RoomAppData| row.room_type.clone_from(&name);
+        let written = rows::edit(&self.host, RoomAppData::empty(room), set).await;
         self.names.invalidate(room.0);
         if !written.as_ref().is_ok_and(|(before, after)| before == after) {
             self.host.signal_room(room, SIGNAL, "");
@@ -168,8 +168,8 @@ async fn find(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<Option<
     Ok(None)
 }
 
-async fn stored(host: &Host, room: RoomId) -> Result<RoomExtra, RequestError> {
-    Ok(rows::load(host, RoomExtra::empty_row(room)).await?.extra)
+async fn stored(host: &Host, room: RoomId) -> Result<RoomAppData, RequestError> {
+    Ok(rows::load(host, RoomAppData::empty(room)).await?)
 }
 
 fn validate_name(name: &str) -> Result<(), RequestError> {

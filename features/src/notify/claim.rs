@@ -4,7 +4,7 @@ use std::future::ready;
 
 use schema::UserId;
 use schema::error::RequestError;
-use schema::record::{EmailOwner, Extended, ImportedAuthor, User, VerifiedEmail};
+use schema::record::{EmailOwner, ImportedAuthor, User, VerifiedEmail};
 use schema::rest::PasswordResetCode;
 use serde::{Deserialize, Serialize};
 use store::{Expect, RecordsExt};
@@ -16,19 +16,20 @@ use super::purpose::Purpose;
 use crate::mail::SendError;
 use crate::platform::rows;
 
-pub(crate) type StoredAuthor = Extended<ImportedAuthor, ClaimDelivery>;
-
 /// The state of an author's invitation. With neither field set, it was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClaimDelivery {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub queued: bool,
-    /// Why the last attempt failed, unless the mail server only deferred it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 
 impl ClaimDelivery {
+    pub fn of(author: &ImportedAuthor) -> Self {
+        Self { queued: author.queued, error: author.error.clone() }
+    }
+
     /// Why the e-mail has not been sent.
     pub fn problem(&self) -> Option<String> {
         match (&self.error, self.queued) {
@@ -48,7 +49,7 @@ impl Notifier {
     }
 
     pub(super) async fn queued_claim_expiry(&self, user: UserId) -> Result<Option<u64>, RequestError> {
-        Ok(rows::get::<StoredAuthor>(&self.host, ImportedAuthor::key_of(user)).await?.as_ref().and_then(queued_expiry))
+        Ok(rows::get::<ImportedAuthor>(&self.host, ImportedAuthor::key_of(user)).await?.as_ref().and_then(queued_expiry))
     }
 
     /// Stores the result of an attempt, if the mail is an author's current invitation.
@@ -56,7 +57,7 @@ impl Notifier {
         if mail.purpose != Purpose::Claim {
             return Ok(());
         }
-        let change = |stored: Option<StoredAuthor>| {
+        let change = |stored: Option<ImportedAuthor>| {
             let current = stored.filter(|author| queued_expiry(author) == Some(mail.expires_at));
             ready(Ok::<_, RequestError>((current.map(|author| after_attempt(author, failed)), ())))
         };
@@ -76,16 +77,16 @@ impl Notifier {
     }
 }
 
-fn queued_expiry(author: &StoredAuthor) -> Option<u64> {
-    author.record.mailed.filter(|_| author.extra.queued).map(|(_, expires_at)| expires_at)
+fn queued_expiry(author: &ImportedAuthor) -> Option<u64> {
+    author.mailed.filter(|_| author.queued).map(|(_, expires_at)| expires_at)
 }
 
-fn after_attempt(mut author: StoredAuthor, failed: Option<&SendError>) -> StoredAuthor {
-    let error = failed.filter(|failed| !matches!(failed, SendError::Deferred)).map(|failed| failed.to_error().message);
-    author.extra = ClaimDelivery { queued: failed.is_some_and(SendError::is_temporary), error };
+fn after_attempt(mut author: ImportedAuthor, failed: Option<&SendError>) -> ImportedAuthor {
+    author.error = failed.filter(|failed| !matches!(failed, SendError::Deferred)).map(|failed| failed.to_error().message);
+    author.queued = failed.is_some_and(SendError::is_temporary);
     if matches!(failed, Some(SendError::Refused(_))) {
         // The next run invites the author again.
-        author.record.mailed = None;
+        author.mailed = None;
     }
     author
 }
@@ -99,12 +100,11 @@ mod tests {
 
     #[test]
     fn an_invitation_stays_queued_until_it_is_sent_or_refused() {
-        let record = ImportedAuthor { user: UserId::SYSTEM, email: None, mailed: Some((crate::derive_cmid(&[b"code".as_slice()]), 7)) };
-        let queued = StoredAuthor { record: record.clone(), extra: ClaimDelivery { queued: true, error: None } };
-        assert_eq!(ImportedAuthor::decode_row(&queued.encode_row()).unwrap(), record, "as the released type reads it");
+        let mailed = Some((crate::derive_cmid(&[b"code".as_slice()]), 7));
+        let queued = ImportedAuthor { mailed, queued: true, ..ImportedAuthor::default() };
         let after = |failed: Option<SendError>| {
-            let author = StoredAuthor::decode_row(&after_attempt(queued.clone(), failed.as_ref()).encode_row()).unwrap();
-            (queued_expiry(&author), author.record.mailed.is_some(), author.extra.error.is_some(), author.extra.problem().is_some())
+            let author = ImportedAuthor::decode_row(&after_attempt(queued.clone(), failed.as_ref()).encode_row()).unwrap();
+            (queued_expiry(&author), author.mailed.is_some(), author.error.is_some(), ClaimDelivery::of(&author).problem().is_some())
         };
         assert_eq!(after(None), (None, true, false, false));
         assert_eq!(after(Some(SendError::Deferred)), (Some(7), true, false, true));

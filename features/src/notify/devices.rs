@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use schema::error::RequestError;
 use schema::level::Capability;
-use schema::record::{Login, NotifyAccount, PushDevice, PushIssuer, StoredNotifyAccount};
+use schema::record::{Login, NotifyAccount, PushDevice, PushIssuer};
 use schema::rest::{CreatePushSubscription, NotifyCapabilities, PushDelivery, PushProvider, PushStatus, PushSubscriptionInfo};
 use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, RoomId, UserId};
 use sha2::{Digest, Sha256};
@@ -89,16 +89,16 @@ impl Notifier {
             self.withdraw_claim(user, device).await;
             return Err(error);
         }
-        let stored = self.update_stored(user, |StoredNotifyAccount { record: account, extra }| {
+        let stored = self.update(user, |account| {
             let is_same_device = |old: &PushDevice| !is_login_shared && (old.login, old.provider) == (device.login, device.provider);
             let is_replaced = |old: &PushDevice| old.id == device.id || is_same_device(old);
             account.devices.retain(|old| !is_replaced(old) && !ended.contains(old));
             account.devices.insert(0, device.clone());
             account.devices.truncate(DEVICES_MAX);
-            extra.data_only.remove(&device.id);
-            extra.data_only.extend(subscription.data_only.then(|| device.id.clone()));
-            extra.issuers.retain(|issuer| issuer.device != device.id);
-            extra.issuers.extend(key.map(|key| PushIssuer { device: device.id.clone(), key }));
+            account.data_only.remove(&device.id);
+            account.data_only.extend(subscription.data_only.then(|| device.id.clone()));
+            account.issuers.retain(|issuer| issuer.device != device.id);
+            account.issuers.extend(key.map(|key| PushIssuer { device: device.id.clone(), key }));
             Ok(())
         });
         let stored = stored.await;
@@ -134,13 +134,13 @@ impl Notifier {
 
     /// The user's live and ended subscriptions.
     async fn partition_devices(&self, user: UserId) -> Result<(Vec<Subscription>, Vec<PushDevice>), RequestError> {
-        let StoredNotifyAccount { record: NotifyAccount { devices, .. }, extra } = self.stored_account(user).await?;
-        let keys = devices.iter().map(|device| Login::key_of(user, device.login)).collect();
+        let account = self.account(user).await?;
+        let keys = account.devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins: Vec<Login> = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
         // Ended subscriptions are deleted, so none ends by a clock that may be wrong.
         let now = self.host.try_checked_ms().unwrap_or(0);
-        let (live, ended): (Vec<_>, Vec<_>) = devices.into_iter().partition(|device| is_live(device, &logins, now));
-        Ok((live.into_iter().map(|device| Subscription::new(user, device, &extra, &self.config.api_keys)).collect(), ended))
+        let (live, ended): (Vec<_>, Vec<_>) = account.devices.iter().cloned().partition(|device| is_live(device, &logins, now));
+        Ok((live.into_iter().map(|device| Subscription::new(user, device, &account, &self.config.api_keys)).collect(), ended))
     }
 
     async fn test_device(&self, subscription: Subscription) -> Result<PushDelivery, RequestError> {

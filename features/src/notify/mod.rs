@@ -65,7 +65,6 @@ use crate::server_api::ApiKeys;
 use crate::{Host, feed, jobs, now_ms};
 
 pub use claim::ClaimDelivery;
-pub(crate) use claim::StoredAuthor;
 pub use inbox::InboxQuery;
 
 /// Covers events committed, on any node's clock, just before the first node stored the VAPID key.

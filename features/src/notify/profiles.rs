@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::UserId;
-use schema::record::{Login, NotifyAccount, NotifyAccountExtra, NotifyRevision, StoredNotifyAccount};
+use schema::record::{Login, NotifyAccount, NotifyRevision};
 use store::{Error, Write};
 use tokio::time::Instant;
 
@@ -27,7 +27,6 @@ pub struct Profile {
     revision: Option<u64>,
     read_at: Instant,
     pub account: NotifyAccount,
-    pub extra: NotifyAccountExtra,
     /// The logins of the account's devices.
     pub logins: Vec<Login>,
 }
@@ -49,10 +48,10 @@ impl Notifier {
         if let Some(profile) = cached {
             return Ok((profile, attention));
         }
-        let StoredNotifyAccount { record: account, extra } = self.stored_account(user).await?;
+        let account = self.account(user).await?;
         let keys = account.devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
-        let profile = Arc::new(Profile { revision, read_at, account, extra, logins });
+        let profile = Arc::new(Profile { revision, read_at, account, logins });
         if revision.is_none() && !profile.account.devices.is_empty() {
             // An account from an earlier release. Without a revision, its erasure would go unnoticed.
             // A read-only store refuses the write, which only leaves the profile uncached.

@@ -48,7 +48,7 @@ impl Notifier {
             Purpose::Verification => self.account(user).await?.pending_email.map(|pending| pending.expires_at),
             Purpose::Reset => {
                 let Some(reset) = rows::get::<Granted<PasswordReset>>(host, PasswordReset::key_of(user)).await? else { return Ok(None) };
-                let Some(grant) = reset.extra.grant else { return Ok(Some(reset.record.expires_at)) };
+                let Some(grant) = reset.grant else { return Ok(Some(reset.record.expires_at)) };
                 credentials::is_valid(host.records(), &grant).await?.then_some(reset.record.expires_at)
             }
             Purpose::Invitation { workspace: Some(workspace), id } => {

@@ -41,7 +41,7 @@ impl Recipient {
         let now = now_ms();
         let live = profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now));
         let subscriptions: Vec<Subscription> =
-            live.map(|device| Subscription::new(situation.user, device.clone(), &profile.extra, keys)).collect();
+            live.map(|device| Subscription::new(situation.user, device.clone(), &profile.account, keys)).collect();
         let has_device = !subscriptions.is_empty();
         let situation = Situation { has_device, is_active: has_device && attention.is_active(now), ..situation };
         Self { profile, subscriptions, situation, attention, is_cached }

@@ -1,7 +1,7 @@
 //! A push device with its owner and options: everything that a push to it needs.
 
 use schema::UserId;
-use schema::record::{NotifyAccountExtra, PushDevice};
+use schema::record::{NotifyAccount, PushDevice};
 use schema::rest::PushSubscriptionInfo;
 
 use crate::push::{Failure, Gateway, Payload};
@@ -18,9 +18,9 @@ pub struct Subscription {
 }
 
 impl Subscription {
-    pub fn new(user: UserId, device: PushDevice, extra: &NotifyAccountExtra, keys: &ApiKeys) -> Self {
-        let is_key_revoked = extra.issuers.iter().any(|issuer| issuer.device == device.id && !keys.is_known_active(issuer.key));
-        Self { user, data_only: extra.data_only.contains(&device.id), is_key_revoked, device }
+    pub fn new(user: UserId, device: PushDevice, account: &NotifyAccount, keys: &ApiKeys) -> Self {
+        let is_key_revoked = account.issuers.iter().any(|issuer| issuer.device == device.id && !keys.is_known_active(issuer.key));
+        Self { user, data_only: account.data_only.contains(&device.id), is_key_revoked, device }
     }
 
     pub async fn send(&self, gateway: &Gateway, payload: &Payload) -> Result<(), Failure> {

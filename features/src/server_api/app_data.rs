@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use schema::content::Custom;
 use schema::error::RequestError;
-use schema::record::{RoomAppData, RoomExtra, StoredRoomData, UserAppData, ViewerSettingsRow};
+use schema::record::{RoomAppData, UserAppData, ViewerSettingsRow};
 use schema::{RoomId, UserId};
 use serde_json::Value;
 use store::memory::{Bounds, Cache};
@@ -40,25 +40,21 @@ impl AppData {
     }
 
     pub async fn room(&self, room: RoomId) -> Result<RoomAppData, RequestError> {
-        Ok(self.stored(room).await?.record)
-    }
-
-    pub(super) async fn stored(&self, room: RoomId) -> Result<StoredRoomData, RequestError> {
-        Ok(rows::load(&self.host, RoomExtra::empty_row(room)).await?)
+        Ok(rows::load(&self.host, RoomAppData::empty(room)).await?)
     }
 
     pub async fn set_room(&self, room: RoomId, custom: Custom) -> Result<(), RequestError> {
-        self.update_room(room, |data| data.record.custom = Some(custom.clone())).await
+        self.update_room(room, |data| data.custom = Some(custom.clone())).await
     }
 
     /// Errors: `bad_request` for invalid labels.
     pub async fn set_labels(&self, room: RoomId, labels: Vec<String>) -> Result<(), RequestError> {
         let labels = normalize_labels(labels)?;
-        self.update_room(room, |data| data.extra.labels.clone_from(&labels)).await
+        self.update_room(room, |data| data.labels.clone_from(&labels)).await
     }
 
-    async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), RequestError> {
-        let updated = rows::edit(&self.host, RoomExtra::empty_row(room), change).await;
+    async fn update_room(&self, room: RoomId, change: impl Fn(&mut RoomAppData)) -> Result<(), RequestError> {
+        let updated = rows::edit(&self.host, RoomAppData::empty(room), change).await;
         // Before the signal, so that a client that reloads does not get the cached row.
         self.host.labels_changed(room.0);
         // A write that failed may still have happened, and its retry would then change nothing.
@@ -73,11 +69,11 @@ impl AppData {
         &self,
         room: RoomId,
         external_id: Option<&str>,
-        first: impl Fn(&mut StoredRoomData),
+        first: impl Fn(&mut RoomAppData),
     ) -> Result<(), RequestError> {
-        let change = |data: &mut StoredRoomData| {
-            data.record.external_id = external_id.map(str::to_owned);
-            if data.record.custom.is_none() {
+        let change = |data: &mut RoomAppData| {
+            data.external_id = external_id.map(str::to_owned);
+            if data.custom.is_none() {
                 first(data);
             }
         };
@@ -96,9 +92,9 @@ impl AppData {
 }
 
 /// Whether members see the same custom data and labels in both.
-fn looks_same(before: &StoredRoomData, after: &StoredRoomData) -> bool {
-    let custom = |data: &StoredRoomData| data.record.custom.clone().unwrap_or_default();
-    custom(before) == custom(after) && before.extra.labels == after.extra.labels
+fn looks_same(before: &RoomAppData, after: &RoomAppData) -> bool {
+    let custom = |data: &RoomAppData| data.custom.clone().unwrap_or_default();
+    custom(before) == custom(after) && before.labels == after.labels
 }
 
 impl PersonalData for AppData {
@@ -121,10 +117,7 @@ impl PersonalData for AppData {
 impl RoomData for AppData {
     /// The external id stays, so that webhooks can name the deleted room.
     fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
-        let clear = |data: &mut StoredRoomData| {
-            data.record.custom = None;
-            data.extra = RoomExtra::default();
-        };
+        let clear = |data: &mut RoomAppData| *data = RoomAppData { external_id: data.external_id.take(), ..RoomAppData::empty(data.room) };
         Box::pin(async move {
             rows::delete_stamped(self.host.records(), ViewerSettingsRow::partition(room)).await?;
             Ok(self.update_room(room, clear).await?)

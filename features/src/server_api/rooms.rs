@@ -6,7 +6,7 @@ use schema::access::RoomAccess;
 use schema::client::RoomCommand;
 use schema::error::RequestError;
 use schema::event::SettingsUpdate;
-use schema::record::StoredRoomData;
+use schema::record::RoomAppData;
 use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, RoomAccessSettings, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
@@ -37,7 +37,7 @@ impl ServerRooms {
         if self.host.is_deleted(room).await? {
             return Err(RequestError::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
         }
-        let StoredRoomData { record: data, extra } = self.data.stored(room).await?;
+        let data = self.data.room(room).await?;
         Ok(ServerRoom {
             id: room,
             external_id: data.external_id,
@@ -47,8 +47,8 @@ impl ServerRooms {
             head: view.head,
             custom: data.custom.unwrap_or_default(),
             created: false,
-            room_type: extra.room_type,
-            labels: extra.labels,
+            room_type: data.room_type,
+            labels: data.labels,
         })
     }
 
@@ -73,7 +73,7 @@ impl ServerRooms {
             }
             prepare_room(&self.host, tenant, room, kind).await?;
             // Stored first, so that the webhook for the room's first event can name it, and the room is never without its type.
-            self.data.initialize_room(room, external_id, |data| data.extra.room_type.clone_from(&room_type)).await?;
+            self.data.initialize_room(room, external_id, |data| data.room_type.clone_from(&room_type)).await?;
             let command = RoomCommand::Create { kind, settings, members };
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, command).await {
@@ -86,10 +86,10 @@ impl ServerRooms {
         // A deleted room must not get its data back.
         self.get(room).await?;
         // Also for an existing room, so that a retry completes an interrupted request.
-        let first = |data: &mut StoredRoomData| {
-            data.record.custom = Some(custom.clone().unwrap_or_default());
-            if data.extra.labels.is_empty() {
-                data.extra.labels.clone_from(&labels);
+        let first = |data: &mut RoomAppData| {
+            data.custom = Some(custom.clone().unwrap_or_default());
+            if data.labels.is_empty() {
+                data.labels.clone_from(&labels);
             }
         };
         self.data.initialize_room(room, external_id, first).await?;

@@ -139,10 +139,10 @@ impl Tenants {
         after: Option<Uuid>,
         limit: usize,
     ) -> Result<Vec<Uuid>, RequestError> {
-        let last = TenantEntry(Tenancy { kind, id: after.unwrap_or_default(), workspace }).key();
+        let last = TenantEntry::from(Tenancy { kind, id: after.unwrap_or_default(), workspace }).key();
         let from = [&last.sort[..], &[0]].concat();
         let entries = self.host.records().list::<TenantEntry>(Range::all(last, limit).from(from)).await?;
-        Ok(entries.into_iter().map(|(entry, _)| entry.0.id).collect())
+        Ok(entries.into_iter().map(|(entry, _)| entry.id).collect())
     }
 
     /// `None` until `cached` has loaded the answer.
@@ -177,7 +177,7 @@ pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId)
     if rows::update(host, tenancy.key(), move |stored: Option<Tenancy>| Ok(stored.unwrap_or(tenancy))).await? != tenancy {
         return Err(ErrorCode::IdConflict.into());
     }
-    host.records().store(&TenantEntry(tenancy), Expect::Absent).await?;
+    host.records().store(&TenantEntry::from(tenancy), Expect::Absent).await?;
     Ok(())
 }
 

@@ -4,18 +4,16 @@
 
 use schema::client::RoomCommand;
 use schema::error::RequestError;
-use schema::record::{Extended, Record, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
+use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
 use schema::{Role, RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::Tenants;
 use crate::platform::rows;
 
-type StoredEntry = Extended<TenantEntry, TenantEntryExtra>;
-
-fn entry(workspace: RoomId, user: UserId) -> StoredEntry {
+fn entry(workspace: RoomId, user: UserId) -> TenantEntry {
     let tenancy = Tenancy { kind: TenancyKind::User, id: user.0, workspace };
-    Extended { record: TenantEntry(tenancy), extra: TenantEntryExtra::default() }
+    tenancy.into()
 }
 
 impl Tenants {
@@ -24,7 +22,7 @@ impl Tenants {
     /// `workspace` must be the user's tenant.
     pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, RequestError> {
         let Some(is_member) = is_member else { return Ok(self.is_outside(workspace, user).await?) };
-        rows::edit(&self.host, entry(workspace, user), move |row: &mut StoredEntry| row.extra.outside = !is_member).await?;
+        rows::edit(&self.host, entry(workspace, user), move |row: &mut TenantEntry| row.outside = !is_member).await?;
         if !is_member && self.host.role(workspace, user).await?.is_some() {
             self.host.submit_if_present(workspace, RoomCommand::Kick { user }).await?;
         }
@@ -32,7 +30,7 @@ impl Tenants {
     }
 
     pub(super) async fn is_outside(&self, workspace: RoomId, user: UserId) -> Result<bool, store::Error> {
-        Ok(rows::load(&self.host, entry(workspace, user)).await?.extra.outside)
+        Ok(rows::load(&self.host, entry(workspace, user)).await?.outside)
     }
 
     /// Whether the user may find and contact the workspace's outside users. For a tenant's user, only the tenant counts.
@@ -53,7 +51,7 @@ impl Tenants {
     /// The outside users among the tenant's first `limit` users, and whether it may have further users.
     pub async fn first_outside_users(&self, workspace: RoomId, limit: usize) -> Result<(Vec<UserId>, bool), RequestError> {
         let range = Range::all(entry(workspace, UserId::default()).key(), limit);
-        let entries = self.host.records().list::<StoredEntry>(range).await?;
+        let entries = self.host.records().list::<TenantEntry>(range).await?;
         let has_more = entries.len() == limit;
         Ok((outside_users(entries.into_iter().map(|(row, _)| row)), has_more))
     }
@@ -61,11 +59,11 @@ impl Tenants {
     /// Those of `users` who are outside users of the workspace.
     pub async fn outside_users_among(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<UserId>, RequestError> {
         let keys = users.iter().map(|user| entry(workspace, *user).key()).collect();
-        let entries = rows::get_all::<StoredEntry>(&self.host, keys).await?;
+        let entries = rows::get_all::<TenantEntry>(&self.host, keys).await?;
         Ok(outside_users(entries.into_iter().flatten()))
     }
 }
 
-fn outside_users(entries: impl Iterator<Item = StoredEntry>) -> Vec<UserId> {
-    entries.filter(|row| row.extra.outside).map(|row| UserId(row.record.0.id)).collect()
+fn outside_users(entries: impl Iterator<Item = TenantEntry>) -> Vec<UserId> {
+    entries.filter(|row| row.outside).map(|row| UserId(row.id)).collect()
 }

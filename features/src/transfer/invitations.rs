@@ -11,7 +11,7 @@ use store::{Range, RecordsExt};
 use tokio::time::Instant;
 
 use super::Transfers;
-use crate::notify::{ClaimDelivery, Notifier, StoredAuthor};
+use crate::notify::{ClaimDelivery, Notifier};
 use crate::personal::PersonalData;
 use crate::platform::rows;
 use crate::{derive_cmid, now_ms};
@@ -33,7 +33,7 @@ impl Transfers {
         let mut page = self.queue_page(by, request, limit).await?;
         let users: Vec<UserId> = page.invitations.iter().filter(|it| it.code.is_none()).map(|it| it.user).collect();
         let mut deliveries = self.deliveries(&users).await?;
-        while Instant::now() < deadline && deliveries.iter().any(|delivery| delivery.queued && delivery.error.is_none()) {
+        while Instant::now() < deadline && deliveries.iter().any(|delivery| author.queued && delivery.error.is_none()) {
             tokio::time::sleep(DELIVERY_POLL).await;
             deliveries = self.deliveries(&users).await?;
         }
@@ -46,8 +46,8 @@ impl Transfers {
     /// The state of each author's e-mail, in the same order. An author who has claimed the account counts as sent.
     pub async fn deliveries(&self, users: &[UserId]) -> Result<Vec<ClaimDelivery>, RequestError> {
         let keys = users.iter().copied().map(ImportedAuthor::key_of).collect();
-        let authors = rows::get_all::<StoredAuthor>(&self.context.host, keys).await?;
-        Ok(authors.into_iter().map(|author| author.map(|author| author.extra).unwrap_or_default()).collect())
+        let authors = rows::get_all::<ImportedAuthor>(&self.context.host, keys).await?;
+        Ok(authors.into_iter().map(|author| author.as_ref().map(ClaimDelivery::of).unwrap_or_default()).collect())
     }
 
     /// Like [`Self::invite`], without the wait. Each invitation without a `code` is queued.
@@ -61,8 +61,8 @@ impl Transfers {
             self.notifier()?.mailer()?;
         }
         let first = ImportedAuthor::key_of(request.from.unwrap_or_default());
-        let mut page = host.records().list::<StoredAuthor>(Range::all(first.clone(), limit + 1).from(first.sort)).await?;
-        let next = page.get(limit).map(|(author, _)| author.record.user);
+        let mut page = host.records().list::<ImportedAuthor>(Range::all(first.clone(), limit + 1).from(first.sort)).await?;
+        let next = page.get(limit).map(|(author, _)| author.user);
         page.truncate(limit);
         let invitations: Vec<_> = page.into_iter().map(|(author, _)| self.invite_author(by, request, author)).collect();
         Ok(AuthorInvitations { invitations: try_join_all(invitations).await?.into_iter().flatten().collect(), next })
@@ -72,9 +72,8 @@ impl Transfers {
         &self,
         by: UserId,
         request: &InviteAuthors,
-        stored: StoredAuthor,
+        author: ImportedAuthor,
     ) -> Result<Option<AuthorInvitation>, RequestError> {
-        let StoredAuthor { record: author, extra: delivery } = stored;
         let host = &self.context.host;
         let accounts = &self.context.accounts;
         let user = author.user;
@@ -84,7 +83,7 @@ impl Transfers {
             return Ok(None);
         }
         // An e-mail that is still queued is replaced, because a crash may have come between its mark and its job.
-        let is_pending = request.send && !delivery.queued && author.mailed.is_some_and(|(_, expires_at)| now_ms() < expires_at);
+        let is_pending = request.send && !author.queued && author.mailed.is_some_and(|(_, expires_at)| now_ms() < expires_at);
         if is_pending || host.is_disabled(user).await? || !accounts.is_unclaimed(user).await.map_err(unavailable)? {
             return Ok(None);
         }
@@ -93,11 +92,9 @@ impl Transfers {
         let address = author.email.as_deref().filter(|_| request.send);
         let mailed = address.map(|_| (fingerprint(&claim.code), claim.expires_at));
         if mailed != author.mailed {
-            let error = (mailed.is_none() && delivery.queued).then(|| "a newer link replaced the e-mail".to_owned());
-            let extra = ClaimDelivery { queued: mailed.is_some(), error };
-            let change = |stored: Option<StoredAuthor>| -> Result<StoredAuthor, RequestError> {
-                let record = ImportedAuthor { mailed, ..stored.ok_or(ErrorCode::Unavailable)?.record };
-                Ok(StoredAuthor { record, extra: extra.clone() })
+            let error = (mailed.is_none() && author.queued).then(|| "a newer link replaced the e-mail".to_owned());
+            let change = |stored: Option<ImportedAuthor>| -> Result<ImportedAuthor, RequestError> {
+                Ok(ImportedAuthor { mailed, queued: mailed.is_some(), error: error.clone(), ..stored.ok_or(ErrorCode::Unavailable)? })
             };
             rows::update(host, author.key(), change).await?;
         }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use metrics::{Counter, counter};
 use schema::error::RequestError;
-use schema::record::{DeadLetterList, FullWebhookRecord, Record, WebhookRecord};
+use schema::record::{DeadLetterList, Record, WebhookRecord};
 use schema::rest::{DeadLetter, DeadLetterPolicy, WebhookEventType, WebhookStatus};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, Event, IntegrationId};
@@ -44,9 +44,9 @@ impl Webhooks {
     pub async fn set_dead_letter_policy(&self, id: IntegrationId, policy: DeadLetterPolicy) -> Result<(), RequestError> {
         let is_valid = policy.after_attempts.is_none_or(|attempts| (1..=10_000).contains(&attempts));
         validate::require(is_valid, "field `after_attempts`: must be between 1 and 10000")?;
-        rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
+        rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<WebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
-            stored.extra.dead_letter_after = policy.after_attempts;
+            stored.dead_letter_after = policy.after_attempts;
             Ok(stored)
         })
         .await?;
@@ -55,14 +55,14 @@ impl Webhooks {
 
     /// The status of each webhook. `backlog` gives a feed consumer's failing rooms and its lag in milliseconds.
     pub async fn statuses(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<Vec<WebhookStatus>, RequestError> {
-        let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
-        let keys = stored.iter().map(|stored| DeadLetterList::empty(stored.record.webhook.id).key()).collect();
+        let stored = rows::list::<WebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
+        let keys = stored.iter().map(|stored| DeadLetterList::empty(stored.webhook.id).key()).collect();
         let lists = rows::get_all::<DeadLetterList>(&self.registry.host, keys).await?;
         let statuses = stored.into_iter().zip(lists).map(|(stored, list)| {
-            let webhook = stored.record.webhook.id;
+            let webhook = stored.webhook.id;
             let dead_letters = list.map_or(0, |list| list.letters.len() as u32);
             let (failing_rooms, lag_ms) = backlog(&super::supervisor::consumer_name(webhook));
-            WebhookStatus { webhook, failing_rooms, lag_ms, dead_letters, dead_letter_after: stored.extra.dead_letter_after }
+            WebhookStatus { webhook, failing_rooms, lag_ms, dead_letters, dead_letter_after: stored.dead_letter_after }
         });
         Ok(statuses.collect())
     }
@@ -80,7 +80,7 @@ impl Webhooks {
 
     pub async fn replay_dead_letters(&self, id: IntegrationId) -> Result<(), RequestError> {
         let stored = self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
-        validate::require(!stored.record.webhook.paused, "the webhook is paused; resume it first")?;
+        validate::require(!stored.webhook.paused, "the webhook is paused; resume it first")?;
         if let Some(last) = self.dead_letters(id).await?.last() {
             self.dead_letter_replays.schedule(0, to_msgpack(&Replay { webhook: id, from: 0, to: last.at })).await?;
         }
@@ -122,7 +122,7 @@ impl Handler for DeadLetterSender {
         let started = Instant::now();
         let replay: Replay = from_msgpack(&job.payload)?;
         let Some(stored) = webhooks.stored(replay.webhook).await? else { return Ok(()) };
-        anyhow::ensure!(!stored.record.webhook.paused, "the webhook is paused");
+        anyhow::ensure!(!stored.webhook.paused, "the webhook is paused");
         let mut letters = webhooks.dead_letters(replay.webhook).await?;
         letters.retain(|letter| (replay.from..=replay.to).contains(&letter.at));
         for letter in letters {

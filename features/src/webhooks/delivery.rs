@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use schema::error::RequestError;
 use schema::record::WebhookTarget;
-use schema::record::{FullWebhookRecord, Restored, WebhookRecord};
+use schema::record::{Restored, WebhookRecord};
 use schema::rest::{UpdateWebhook, WebhookDelivery, WebhookEventType};
 use schema::wire::to_json;
 use schema::{Event, EventBody, RoomId, UserId};
@@ -110,14 +110,14 @@ impl Webhooks {
 
     /// Sends one request with the first report, and with as many of the next ones as fit if the webhook takes batches. `reports` must
     /// be of one room, and not empty.
-    pub(super) async fn deliver(&self, stored: &FullWebhookRecord, reports: &[Report<'_>], replay: bool) -> Outcome {
-        let Request { id, body, count } = match self.request(reports, stored.extra.batch, replay).await {
+    pub(super) async fn deliver(&self, stored: &WebhookRecord, reports: &[Report<'_>], replay: bool) -> Outcome {
+        let Request { id, body, count } = match self.request(reports, stored.batch, replay).await {
             Ok(request) => request,
             Err(error) => return Outcome { count: 0, result: Err(Failure::new(error.message)) },
         };
         let first = reports[0].event;
         let attempt = Attempt { id, kind: WebhookEventType::of(&first.body), room: first.room, seq: first.seq, replay };
-        Outcome { count, result: self.send(&stored.record, attempt, body).await }
+        Outcome { count, result: self.send(stored, attempt, body).await }
     }
 
     async fn request(&self, reports: &[Report<'_>], is_batch: bool, replay: bool) -> Result<Request, RequestError> {

@@ -1,7 +1,7 @@
 //! Creates, changes and deletes webhooks.
 
 use schema::error::RequestError;
-use schema::record::{BeforeSendRecord, FullWebhookRecord, WebhookExtra, WebhookRecord, WebhookTarget};
+use schema::record::{BeforeSendRecord, WebhookRecord, WebhookTarget};
 use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
 use schema::{ErrorCode, IntegrationId};
 use store::{Expect, RecordsExt};
@@ -15,16 +15,16 @@ use crate::platform::rows;
 const WEBHOOKS_MAX: usize = 64;
 const ROTATION_OVERLAP_MS: u64 = 24 * 3600 * 1000;
 
-fn describe(stored: FullWebhookRecord) -> Webhook {
-    let WebhookTarget { id, url, events, rooms, paused, created_at } = stored.record.webhook;
-    Webhook { id, url, events, rooms, paused, created_at, batch: stored.extra.batch }
+fn describe(stored: WebhookRecord) -> Webhook {
+    let WebhookTarget { id, url, events, rooms, paused, created_at } = stored.webhook;
+    Webhook { id, url, events, rooms, paused, created_at, batch: stored.batch }
 }
 
 impl Webhooks {
     /// `backlog` is as in [`Self::statuses`].
     pub async fn list(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<rest::Webhooks, RequestError> {
         let status = self.statuses(backlog).await?;
-        let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
+        let stored = rows::list::<WebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
         let before_send = rows::get::<BeforeSendRecord>(&self.registry.host, BeforeSendRecord::key_of()).await?.map(|record| record.hook);
         Ok(rest::Webhooks { webhooks: stored.into_iter().map(describe).collect(), before_send, status })
     }
@@ -35,11 +35,10 @@ impl Webhooks {
         validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
         let webhook = WebhookTarget { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
         self.check_filters(&webhook)?;
-        let record = WebhookRecord { webhook, secret: secret::signing()?, previous: None };
-        let stored = FullWebhookRecord { record, extra: WebhookExtra { batch, ..WebhookExtra::default() } };
+        let stored = WebhookRecord { batch, ..WebhookRecord::new(webhook, secret::signing()?) };
         self.registry.host.records().store(&stored, Expect::Absent).await?;
         self.registry.publish().await?;
-        let secret = stored.record.secret.clone();
+        let secret = stored.secret.clone();
         Ok(CreatedWebhook { webhook: describe(stored), secret })
     }
 
@@ -47,22 +46,21 @@ impl Webhooks {
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;
         }
-        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
+        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<WebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
             let UpdateWebhook { url, events, rooms, paused, batch } = request.clone();
-            if let Some(rooms) = &rooms {
-                stored.extra = coverage::with_rooms(&stored, rooms, now_ms());
+            if let Some(rooms) = rooms {
+                coverage::set_rooms(&mut stored, rooms, now_ms());
             }
-            stored.extra.batch = batch.unwrap_or(stored.extra.batch);
-            let old = stored.record.webhook.clone();
-            stored.record.webhook = WebhookTarget {
+            stored.batch = batch.unwrap_or(stored.batch);
+            let old = stored.webhook.clone();
+            stored.webhook = WebhookTarget {
                 url: url.unwrap_or(old.url),
                 events: events.unwrap_or(old.events),
-                rooms: rooms.unwrap_or(old.rooms),
                 paused: paused.unwrap_or(old.paused),
                 ..old
             };
-            self.check_filters(&stored.record.webhook)?;
+            self.check_filters(&stored.webhook)?;
             Ok(stored)
         })
         .await?;
@@ -71,15 +69,15 @@ impl Webhooks {
     }
 
     pub async fn rotate_secret(&self, id: IntegrationId) -> Result<SigningSecret, RequestError> {
-        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
+        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<WebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
-            let old = std::mem::replace(&mut stored.record.secret, secret::signing()?);
-            stored.record.previous = Some((old, now_ms() + ROTATION_OVERLAP_MS));
+            let old = std::mem::replace(&mut stored.secret, secret::signing()?);
+            stored.previous = Some((old, now_ms() + ROTATION_OVERLAP_MS));
             Ok(stored)
         })
         .await?;
         self.registry.publish().await?;
-        Ok(SigningSecret { secret: stored.record.secret })
+        Ok(SigningSecret { secret: stored.secret })
     }
 
     pub async fn delete(&self, id: IntegrationId) -> Result<(), RequestError> {
@@ -92,7 +90,7 @@ impl Webhooks {
         log::read(&self.registry.host, id).await
     }
 
-    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<FullWebhookRecord>, RequestError> {
+    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<WebhookRecord>, RequestError> {
         rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
     }
 

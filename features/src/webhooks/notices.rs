@@ -102,7 +102,7 @@ impl Notices {
             Subject::Click(click) => (&self.clicks, at, Some(click.room)),
         };
         for stored in snapshot.webhooks.values() {
-            let webhook = &stored.record.webhook;
+            let webhook = &stored.webhook;
             if webhook.events.contains(&subject.kind()) && room.is_none_or(|room| covers_room(webhook, room)) {
                 let external_id = self.registry.external_ids.read(user).await?;
                 let notice = Notice { webhook: webhook.id, id: id.clone(), at, user, external_id, subject: subject.clone() };
@@ -120,7 +120,7 @@ impl Handler for NoticeSender {
         let webhooks = &self.0;
         let notice = from_msgpack::<Notice>(&job.payload)?;
         let kind = notice.subject.kind();
-        let record = webhooks.stored(notice.webhook).await?.map(|stored| stored.record);
+        let record = webhooks.stored(notice.webhook).await?;
         let Some(record) = record.filter(|record| record.webhook.events.contains(&kind)) else { return Ok(()) };
         anyhow::ensure!(!record.webhook.paused, "the webhook is paused");
         let (mut data, room, seq) = match &notice.subject {

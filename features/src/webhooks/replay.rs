@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use schema::error::RequestError;
-use schema::record::FullWebhookRecord;
+use schema::record::WebhookRecord;
 use schema::rest::ReplayWebhook;
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, Event, IntegrationId, RoomId};
@@ -42,7 +42,7 @@ impl Replay {
 impl Webhooks {
     pub async fn replay(&self, id: IntegrationId, request: ReplayWebhook) -> Result<(), RequestError> {
         let ReplayWebhook { room, from, to } = request;
-        let webhook = self.stored(id).await?.ok_or(ErrorCode::NotFound)?.record.webhook;
+        let webhook = self.stored(id).await?.ok_or(ErrorCode::NotFound)?.webhook;
         validate::require(!webhook.paused, "the webhook is paused; resume it first")?;
         validate::require(webhook.rooms.is_empty() || webhook.rooms.contains(&room), "field `room`: not among the webhook's rooms")?;
         let head =
@@ -55,14 +55,13 @@ impl Webhooks {
     }
 
     /// Advances `replay` past each report that it has delivered.
-    async fn replay_step(&self, stored: &FullWebhookRecord, replay: &mut Replay) -> anyhow::Result<()> {
+    async fn replay_step(&self, stored: &WebhookRecord, replay: &mut Replay) -> anyhow::Result<()> {
         let started = Instant::now();
         while replay.from <= replay.to && started.elapsed() < STEP {
             let events =
                 self.registry.host.events_unchecked(replay.room, replay.from, replay.to.min(replay.from + EVENTS_PER_READ - 1)).await?;
             let last_seq = events.last().context("the room's history is not available")?.seq;
-            let wanted: Vec<&Event> =
-                events.iter().map(Arc::as_ref).filter(|event| matches_filters(&stored.record.webhook, event)).collect();
+            let wanted: Vec<&Event> = events.iter().map(Arc::as_ref).filter(|event| matches_filters(&stored.webhook, event)).collect();
             let reports = self.reports(wanted).await?;
             let mut done = reports.partition_point(|report| report.event.seq == replay.from).min(replay.parts_sent);
             // As in live delivery, the reports of a refused batch are sent one at a time.
@@ -92,7 +91,7 @@ impl Handler for Webhooks {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let mut replay: Replay = from_msgpack(&job.payload).ok().context("cannot decode a webhook replay")?;
         let Some(stored) = self.stored(replay.webhook).await? else { return Ok(()) };
-        anyhow::ensure!(!stored.record.webhook.paused, "the webhook is paused");
+        anyhow::ensure!(!stored.webhook.paused, "the webhook is paused");
         let first = (replay.from, replay.parts_sent);
         let result = self.replay_step(&stored, &mut replay).await;
         if (replay.from, replay.parts_sent) == first {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use schema::record::FullWebhookRecord;
+use schema::record::WebhookRecord;
 use schema::timing::jitter;
 use schema::{Event, RoomId};
 use tokio::sync::{Notify, watch};
@@ -37,7 +37,7 @@ struct Progress {
 pub struct Subscriber {
     name: &'static str,
     webhooks: Webhooks,
-    record: watch::Receiver<Arc<FullWebhookRecord>>,
+    record: watch::Receiver<Arc<WebhookRecord>>,
     /// The `rooms` filter when the consumer started, sorted.
     rooms: Vec<RoomId>,
     /// The feed repeats all of a room's events after a failure, and everything before the failed request is skipped.
@@ -50,7 +50,7 @@ pub struct Subscriber {
 }
 
 impl Subscriber {
-    pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<FullWebhookRecord>>, mut rooms: Vec<RoomId>) -> Self {
+    pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<WebhookRecord>>, mut rooms: Vec<RoomId>) -> Self {
         rooms.sort_unstable();
         let (resume_at, failing_since, recovered, dead_letter_lock) = Default::default();
         Self { name, webhooks, record, rooms, resume_at, failing_since, recovered, dead_letter_lock }
@@ -75,7 +75,7 @@ impl Subscriber {
         }
         let mut changes = self.record.clone();
         let stored = changes.borrow_and_update().clone();
-        let record = &stored.record;
+        let record = &*stored;
         if record.webhook.paused {
             changes.changed().await?;
             // The feed reads the events again, because messages may have been deleted meanwhile.
@@ -100,7 +100,7 @@ impl Subscriber {
             progress.singly_through = pending[count - 1].position();
         } else if let Some(status) = refusal(&failure) {
             progress.refusals += 1;
-            if stored.extra.dead_letter_after.is_some_and(|attempts| progress.refusals >= attempts) {
+            if stored.dead_letter_after.is_some_and(|attempts| progress.refusals >= attempts) {
                 let _writing = self.dead_letter_lock.lock().await;
                 if self.webhooks.add_dead_letter(record.webhook.id, first.event, first.part, status).await? {
                     return Ok(1);
@@ -130,7 +130,7 @@ impl Consumer for Subscriber {
         let is_imported = event.origin().is_some() || event.is_imported_edit();
         !is_imported
             && !(self.webhooks.is_internal)(event)
-            && matches_filters(&stored.record.webhook, event)
+            && matches_filters(&stored.webhook, event)
             && event.at >= starts_at(&stored, event.room)
     }
 

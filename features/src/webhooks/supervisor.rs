@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use schema::record::{DeadLetterList, ERASURE_STAMP, FeedCursor, FullWebhookRecord, Record, WebhookRecord};
+use schema::record::{DeadLetterList, ERASURE_STAMP, FeedCursor, Record, WebhookRecord};
 use schema::{IntegrationId, RoomId, SlotId};
 use store::{Range, Write};
 use tokio::sync::watch;
@@ -42,7 +42,7 @@ impl Webhooks {
     }
 
     async fn supervise(&self) {
-        let mut running: HashMap<IntegrationId, watch::Sender<Arc<FullWebhookRecord>>> = HashMap::new();
+        let mut running: HashMap<IntegrationId, watch::Sender<Arc<WebhookRecord>>> = HashMap::new();
         let mut snapshots = self.registry.watch();
         let mut tasks = JoinSet::new();
         loop {
@@ -64,17 +64,17 @@ impl Webhooks {
     }
 
     /// Runs until the sender of `record` is dropped.
-    async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<FullWebhookRecord>>) {
+    async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<WebhookRecord>>) {
         // The feed needs a static name. This leaks 44 bytes for each webhook that an administrator creates.
         let name: &'static str = consumer_name(id).leak();
         // A change of rooms restarts the consumer, whose scan then covers the new ones.
         loop {
-            let rooms = record.borrow_and_update().record.webhook.rooms.clone();
+            let rooms = record.borrow_and_update().webhook.rooms.clone();
             let subscriber = Subscriber::new(name, self.clone(), record.clone(), rooms.clone());
             let limits = feed::Limits { concurrency: CONCURRENCY, ..feed::Limits::default() };
             let is_changed = tokio::select! {
                 () = feed::run(self.registry.host.clone(), subscriber, limits) => false,
-                is_changed = async { record.wait_for(|stored| stored.record.webhook.rooms != rooms).await.is_ok() } => is_changed,
+                is_changed = async { record.wait_for(|stored| stored.webhook.rooms != rooms).await.is_ok() } => is_changed,
             };
             if !is_changed {
                 break;

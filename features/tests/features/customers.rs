@@ -11,7 +11,7 @@ use features::moderation::Moderation;
 use features::tenants::{self, Contacts, Permission, Policy, Tenants, issuer_in};
 use schema::authz::Action;
 use schema::client::RoomCommand;
-use schema::record::{Extended, ManagedAccount, RoomRow, Table, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
+use schema::record::{ManagedAccount, RoomRow, Table, Tenancy, TenancyKind, TenantEntry};
 use schema::rest::LinkedIdentity;
 use schema::{ConnectionId, DeviceId, ErrorCode, LoginId, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Expect, RecordsExt, SimStore, Write};
@@ -68,7 +68,7 @@ impl Shop {
         let records = self.host.records();
         for _ in 0..customers {
             let tenancy = Tenancy { kind: TenancyKind::User, id: Uuid::now_v7(), workspace: self.workspace };
-            let entry = Extended { record: TenantEntry(tenancy), extra: TenantEntryExtra { outside: true } };
+            let entry = TenantEntry { outside: true, ..tenancy.into() };
             records.store(&tenancy, Expect::Absent).await.unwrap();
             records.store(&entry, Expect::Absent).await.unwrap();
         }
@@ -83,7 +83,11 @@ impl Shop {
 
         let customer = user(&self.host).await;
         let identity = LinkedIdentity { issuer: issuer_in(Some(workspace), "shop"), subject: customer.to_string() };
-        self.host.records().store(&ManagedAccount { user: customer, identities: vec![identity] }, Expect::Absent).await.unwrap();
+        self.host
+            .records()
+            .store(&ManagedAccount { user: customer, identities: vec![identity], ..ManagedAccount::default() }, Expect::Absent)
+            .await
+            .unwrap();
         tenants::assign(&self.host, TenancyKind::User, customer.0, workspace).await.unwrap();
         assert!(tenants.place_outside(workspace, customer, Some(false)).await.unwrap());
         assert!(tenants.place_outside(workspace, customer, None).await.unwrap());
@@ -138,7 +142,11 @@ async fn a_room_of_unreadable_kind_does_not_fail_the_search_for_hidden_rooms() {
     let garbage = Write { key: RoomRow::key_of(damaged), stamp: 2, value: Some("garbage".into()) };
     shop.host.records().put_many(vec![garbage]).await.unwrap();
     let identity = LinkedIdentity { issuer: issuer_in(Some(shop.workspace), "shop"), subject: customer.to_string() };
-    shop.host.records().store(&ManagedAccount { user: customer, identities: vec![identity] }, Expect::Absent).await.unwrap();
+    shop.host
+        .records()
+        .store(&ManagedAccount { user: customer, identities: vec![identity], ..ManagedAccount::default() }, Expect::Absent)
+        .await
+        .unwrap();
     shop.store.take();
     // Every connect of a customer makes this lookup.
     assert!(shop.node.reader().without_hidden(customer, vec![damaged, intact]).await.unwrap().contains(&intact));
@@ -151,7 +159,10 @@ async fn a_customer_is_a_guest_outside_their_channels() {
     let host = &shop.host;
     let customer = user(host).await;
     let identity = LinkedIdentity { issuer: "shop".into(), subject: customer.to_string() };
-    host.records().store(&ManagedAccount { user: customer, identities: vec![identity] }, Expect::Absent).await.unwrap();
+    host.records()
+        .store(&ManagedAccount { user: customer, identities: vec![identity], ..ManagedAccount::default() }, Expect::Absent)
+        .await
+        .unwrap();
     submit(host, UserId::SYSTEM, shop.workspace, RoomCommand::Invite { user: customer }).await.unwrap();
     let settings = RoomSettings { name: "staff".into(), workspace: Some(shop.workspace), public: true, ..RoomSettings::default() };
     let creation = RoomCommand::Create { kind: RoomKind::Channel, settings, members: Vec::new() };

@@ -6,7 +6,7 @@ use features::personal::PersonalData;
 use features::sections::Sections;
 use features::server_api::AppData;
 use schema::id::SectionId;
-use schema::record::{SectionsExtra, SectionsRow, StoredSections, Table};
+use schema::record::{SectionsRow, Table};
 use schema::rest::{SetSidebarSections, SidebarSection};
 use schema::{ErrorCode, RoomId};
 use serde_json::json;
@@ -115,8 +115,8 @@ fn ended_entries_are_dropped_and_the_rest_survive_a_change_of_sections_until_era
     cluster.project();
     node.runtime.block_on(async {
         let left = (3..=2_000).map(|number| RoomId(Uuid::from_u128(number)));
-        let extra = SectionsExtra { hidden: [quiet, answered].into_iter().chain(left).map(|room| (room, 0)).collect() };
-        let full = StoredSections { record: SectionsRow { user: user(1), ..SectionsRow::default() }, extra };
+        let hidden = [quiet, answered].into_iter().chain(left).map(|room| (room, 0)).collect();
+        let full = SectionsRow { user: user(1), hidden, ..SectionsRow::default() };
         node.host.records().store(&full, Expect::Absent).await.unwrap();
         let hidden = HiddenRooms::new(node.host.clone());
         hidden.hide(user(1), new, None).await.unwrap();

@@ -21,7 +21,7 @@ fn names_and_room_data_are_read_again_only_after_a_change() {
     node.runtime.block_on(async {
         let labels = async || {
             let users = participants(host, [user(1), user(2)].into(), ExternalIds::All, "").await.unwrap();
-            (users[&user(2)].display.clone(), stored_room_data(host, &[room]).await.unwrap().remove(0).record.custom)
+            (users[&user(2)].display.clone(), stored_room_data(host, &[room]).await.unwrap().remove(0).custom)
         };
         assert_eq!(labels().await, ("User".into(), None));
         counting.take();

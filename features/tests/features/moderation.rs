@@ -81,7 +81,14 @@ async fn fill_with_direct_rooms(host: &Host, user: UserId, creator: UserId, coun
         let room = RoomId(Uuid::new_v8(Uuid::new_v4().into_bytes()));
         writes.push(Write::put(&RoomListEntry { user, room, role: Role::Owner, seq: 1 }, 1));
         writes.push(Write::put(
-            &RoomHead { slot: cluster::slot_of(cluster::Kind::Room, room.as_bytes(), fixture::SLOTS), room, head: 1, ordinal: 0, at },
+            &RoomHead {
+                slot: cluster::slot_of(cluster::Kind::Room, room.as_bytes(), fixture::SLOTS),
+                room,
+                head: 1,
+                ordinal: 0,
+                at,
+                sent_at: None,
+            },
             1,
         ));
         writes.push(Write::put(&RoomRow { room, kind: RoomKind::Direct, pair: Some((creator, user)) }, 1));

@@ -41,7 +41,7 @@ fn each_viewer_gets_only_the_external_ids_that_it_may_look_up() {
         let mut users = Vec::new();
         for (tenant, subject) in [(acme, "customer"), (other, "foreigner"), (None, "staff")] {
             let identity = LinkedIdentity { issuer: issuer_in(tenant, "app"), subject: subject.to_owned() };
-            let account = ManagedAccount { user: user(host).await, identities: vec![identity] };
+            let account = ManagedAccount { user: user(host).await, identities: vec![identity], ..ManagedAccount::default() };
             host.records().store(&account, Expect::Absent).await.unwrap();
             users.push(account.user);
         }

@@ -10,7 +10,7 @@ use schema::client::RoomCommand;
 use schema::content::{Attachment, Custom};
 use schema::error::RequestError;
 use schema::event::Message;
-use schema::record::{RoomExtra, Table};
+use schema::record::Table;
 use schema::rest::{RoomType, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
 use serde_json::{Value, json};
@@ -209,8 +209,8 @@ fn a_room_without_a_type_is_read_once_and_only_if_its_scopes_have_types() {
         let cluster = Cluster::start(1, || counting.store());
         let (node, author) = (&cluster.nodes[0], chat::user(1));
         // Stored directly, because the notice of a change would evict the cache at an unknown moment.
-        let mut row = RoomExtra::empty_row(SERVER);
-        row.extra.room_types = vec![RoomType::new("ticket".into(), serde_json::from_str("{}").unwrap()); types];
+        let mut row = RoomAppData::empty(SERVER);
+        row.room_types = vec![RoomType::new("ticket".into(), serde_json::from_str("{}").unwrap()); types];
         node.runtime.block_on(node.host.records().store(&row, Expect::Absent)).unwrap();
         let _moderation = node.runtime.block_on(async { Moderation::start(&node.host) });
         let room = chat::group(node, author, Vec::new());

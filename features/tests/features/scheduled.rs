@@ -52,7 +52,7 @@ fn retry_after_the_post(meanwhile: impl Fn(&Cluster, RoomId)) {
     };
 
     let scheduled = serve(&cluster.nodes[0]);
-    store.fail_puts_of(Some(ScheduledRow { user: author, messages: Vec::new() }.encode_row()));
+    store.fail_puts_of(Some(ScheduledRow { user: author, ..ScheduledRow::default() }.encode_row()));
     cluster.nodes[0].runtime.block_on(async {
         scheduled.put(author, id, request.clone()).await.unwrap();
         scheduled.send_due(author, at - 1).await.unwrap();

@@ -174,7 +174,9 @@ fn an_account_event_survives_its_node_and_waits_for_its_change() {
     let next = &cluster.nodes[0];
     next.runtime.spawn(service(next).0.run());
     until("the creation arrives", || !bodies.lock().is_empty());
-    next.runtime.block_on(shared.store(&DisabledAccount { user: ann, since: 1 }, Expect::Absent)).unwrap();
+    next.runtime
+        .block_on(shared.store(&DisabledAccount { user: ann, since: 1, ban_only: None, deleted_bot: false }, Expect::Absent))
+        .unwrap();
     until("the disabling arrives", || bodies.lock().len() >= 2);
     let received = Vec::from_iter(bodies.lock().iter().map(|body| json!([body["type"], body["data"]["user"], body["data"]["disabled"]])));
     assert_eq!(received, [json!(["user.created", ann, false]), json!(["user.disabled", ann, true])]);

@@ -93,7 +93,7 @@ pub struct JoinedRoom {
     /// The room's broadcast head.
     pub head: u64,
     /// The online count that was last broadcast.
-    #[serde(default, skip_serializing_if = "crate::server::is_zero")]
+    #[serde(default, skip_serializing_if = "crate::wire::is_default")]
     pub online: u32,
     /// The unprojected events, as for `TailExcerpt`. They include the messages from `after` to `head`, unless there are too many to replay.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

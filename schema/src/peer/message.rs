@@ -47,7 +47,7 @@ pub enum PeerMessage {
         #[serde(default)]
         known: Option<u64>,
         /// A request ID that `Subscribed` echoes, or 0 from a node that does not match replies to requests.
-        #[serde(rename = "ask", default, skip_serializing_if = "is_zero")]
+        #[serde(rename = "ask", default, skip_serializing_if = "crate::wire::is_default")]
         request_id: u64,
         /// The subscriber's summary of the room, for an owner that has not loaded the room yet.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,7 +63,7 @@ pub enum PeerMessage {
         room: RoomId,
         view: RoomView,
         /// The `request_id` of the `Subscribe` that this confirms.
-        #[serde(rename = "ask", default, skip_serializing_if = "is_zero")]
+        #[serde(rename = "ask", default, skip_serializing_if = "crate::wire::is_default")]
         request_id: u64,
     },
     /// From a room's owner, in reply to `Subscribe`: the room does not exist.
@@ -124,7 +124,7 @@ pub enum PeerMessage {
         #[serde(rename = "again", default, skip_serializing_if = "std::ops::Not::not")]
         is_resend: bool,
         /// The highest seq that reached one of the user's devices, if above `seq`.
-        #[serde(default, skip_serializing_if = "is_zero")]
+        #[serde(default, skip_serializing_if = "crate::wire::is_default")]
         delivered: u64,
     },
     /// From an entry node to a user's session owner: the connection has closed.
@@ -219,8 +219,4 @@ pub enum UserChange {
     Mentioned {
         by: UserId,
     },
-}
-
-fn is_zero(number: &u64) -> bool {
-    *number == 0
 }

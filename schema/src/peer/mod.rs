@@ -40,7 +40,7 @@ pub struct RoomView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removed: Option<u64>,
     /// The online count that was last broadcast, or 0 if none was.
-    #[serde(default, skip_serializing_if = "crate::server::is_zero")]
+    #[serde(default, skip_serializing_if = "crate::wire::is_default")]
     pub online: u32,
     /// The seq of the event that turned on end-to-end encryption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -73,7 +73,7 @@ pub struct SessionRoom {
     pub room: RoomId,
     pub role: Role,
     /// The seq of the event that set the role, or 0 if unknown.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "crate::wire::is_default")]
     pub since: u64,
     /// The user's read marker.
     #[serde(rename = "mark")]
@@ -124,8 +124,4 @@ pub struct SessionSnapshot {
     /// Memberships and mentions. `None` if they may be stale and must be read from the store.
     #[serde(rename = "told", default, skip_serializing_if = "Option::is_none")]
     pub room_updates: Option<RoomUpdates>,
-}
-
-fn is_zero(number: &u64) -> bool {
-    *number == 0
 }

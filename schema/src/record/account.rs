@@ -223,6 +223,12 @@ impl Record for Invite {
 pub struct DisabledAccount {
     pub user: UserId,
     pub since: u64,
+    /// Whether a server ban is the only cause, so that lifting it may enable the account. `None` in a row from release 0.2.0 or earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ban_only: Option<bool>,
+    /// The account was a bot until it was deleted, so its messages are still marked as a bot's.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deleted_bot: bool,
 }
 
 impl DisabledAccount {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Key, Record, Table};
-use crate::RoomId;
+use crate::{RoomId, UserId};
 
 /// The assistant's settings in one room. A missing row means the defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,6 +12,9 @@ pub struct AssistantRoom {
     /// The room's head when the assistant was turned on. Only later questions are answered.
     pub enabled_at: Option<u64>,
     pub instructions: String,
+    /// Who wrote the instructions, for erasure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub author: Option<UserId>,
 }
 
 impl AssistantRoom {

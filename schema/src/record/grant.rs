@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Extended, Key, Record, Table};
+use super::{Key, Record, Table};
+use crate::wire::{DecodeError, from_msgpack};
 use crate::{IntegrationId, UserId};
 
 /// An account and its security epoch: the time of its last password change or disabling, in Unix milliseconds.
@@ -44,18 +45,37 @@ pub struct Grant {
     pub proved_at: u64,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StoredGrant {
+/// A credential's row, with the grant under which it was made.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Granted<R> {
+    #[serde(flatten)]
+    pub record: R,
     /// `None` in a row from release 0.2.0 or earlier.
     #[serde(default)]
     pub grant: Option<Grant>,
 }
 
-pub type Granted<R> = Extended<R, StoredGrant>;
-
 impl<R> Granted<R> {
     pub fn with_grant(record: R, grant: Grant) -> Self {
-        Self { record, extra: StoredGrant { grant: Some(grant) } }
+        Self { record, grant: Some(grant) }
+    }
+}
+
+impl<R: Record> Record for Granted<R> {
+    const TABLE: Table = R::TABLE;
+
+    fn key(&self) -> Key {
+        self.record.key()
+    }
+
+    /// Decodes twice, because a flattened decoder would look for ids in their text form.
+    fn decode_row(value: &[u8]) -> Result<Self, DecodeError> {
+        #[derive(Deserialize)]
+        struct GrantField {
+            #[serde(default)]
+            grant: Option<Grant>,
+        }
+        Ok(Self { record: R::decode_row(value)?, grant: from_msgpack::<GrantField>(value)?.grant })
     }
 }
 
@@ -78,15 +98,4 @@ impl Record for LastDisabled {
     fn key(&self) -> Key {
         Self::key_of(self.user)
     }
-}
-
-/// Extends `DisabledAccount`, so that lifting a ban cannot enable an account that an administrator disabled.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DisabledCause {
-    /// Whether a server ban is the only cause. `None` in a row from release 0.2.0 or earlier.
-    #[serde(default)]
-    pub ban_only: Option<bool>,
-    /// The account was a bot until it was deleted, so its messages are still marked as a bot's.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub deleted_bot: bool,
 }

@@ -31,10 +31,18 @@ impl Record for ExternalIdentity {
 }
 
 /// Lists a user's external identities. An account with this row is never an import placeholder, even if the list is empty.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedAccount {
     pub user: UserId,
     pub identities: Vec<LinkedIdentity>,
+    /// The identity that created the account, even if it was unlinked since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<LinkedIdentity>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<(LinkedIdentity, super::Grant)>,
+    /// The origin claimed an imported author's placeholder instead of creating the account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_claimed: bool,
 }
 
 impl ManagedAccount {

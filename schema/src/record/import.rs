@@ -29,13 +29,19 @@ impl Record for MappedAuthor {
 }
 
 /// A placeholder account that its author can be invited to claim.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportedAuthor {
     pub user: UserId,
     /// From the export, and not verified.
     pub email: Option<String>,
     /// A hash of the code that was sent to that address, and the code's expiry.
     pub mailed: Option<(Cmid, u64)>,
+    /// The invitation waits to be sent. If it does not, and there is no `error`, it was sent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub queued: bool,
+    /// Why the last attempt failed, unless the mail server only deferred it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 impl ImportedAuthor {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::account::hash_bytes;
-use super::{Extended, Key, Record, Table};
+use super::{Key, Record, Table};
 use crate::content::Custom;
 use crate::rest::{ApiScope, BeforeSendHook, DeadLetter, IncomingWebhook, RemoteCommand, RoomType, WebhookDelivery, WebhookEventType};
 use crate::{IntegrationId, RoomId, UserId};
@@ -66,30 +66,10 @@ pub struct WebhookRecord {
     pub secret: String,
     /// The secret before the last rotation, and the time until which it also signs.
     pub previous: Option<(String, u64)>,
-}
-
-/// Which events a webhook receives. It starts in each room at a time in Unix milliseconds, and no earlier than its creation.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WebhookCoverage {
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub room_starts: Vec<(RoomId, u64)>,
-    #[serde(default)]
-    pub others_start: u64,
-    /// The number of refusals after which an event becomes a dead letter.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub dead_letter_after: Option<u32>,
-}
-
-/// The row as release 0.4.0 reads it. Writing it back drops the later fields of [`FullWebhookRecord`].
-pub type StoredWebhook = Extended<WebhookRecord, WebhookCoverage>;
-
-/// All later fields of [`WebhookRecord`], including those of [`WebhookCoverage`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WebhookExtra {
     /// When the webhook starts in each of these rooms, in Unix milliseconds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub room_starts: Vec<(RoomId, u64)>,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "crate::wire::is_default")]
     pub others_start: u64,
     /// The number of refusals after which an event becomes a dead letter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -99,7 +79,11 @@ pub struct WebhookExtra {
     pub batch: bool,
 }
 
-pub type FullWebhookRecord = Extended<WebhookRecord, WebhookExtra>;
+impl WebhookRecord {
+    pub fn new(webhook: WebhookTarget, secret: String) -> Self {
+        Self { webhook, secret, previous: None, room_starts: Vec::new(), others_start: 0, dead_letter_after: None, batch: false }
+    }
+}
 
 /// Marks an account as a bot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -232,6 +216,13 @@ pub struct RoomAppData {
     pub external_id: Option<String>,
     /// `None` until it is first set.
     pub custom: Option<Custom>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub labels: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub room_type: Option<String>,
+    /// The types that a workspace defines, or the server in the row of the nil room. Sorted by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub room_types: Vec<RoomType>,
 }
 
 impl RoomAppData {
@@ -248,23 +239,9 @@ impl Record for RoomAppData {
     }
 }
 
-/// The later fields of [`RoomAppData`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RoomExtra {
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub labels: Vec<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub room_type: Option<String>,
-    /// The types that a workspace defines, or the server in the row of the nil room. Sorted by name.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub room_types: Vec<RoomType>,
-}
-
-pub type StoredRoomData = Extended<RoomAppData, RoomExtra>;
-
-impl RoomExtra {
+impl RoomAppData {
     /// The row of a room that has no data yet.
-    pub fn empty_row(room: RoomId) -> StoredRoomData {
-        Extended { record: RoomAppData { room, ..RoomAppData::default() }, extra: Self::default() }
+    pub fn empty(room: RoomId) -> Self {
+        Self { room, ..Self::default() }
     }
 }

@@ -34,6 +34,8 @@ pub struct ScheduledRow {
     pub user: UserId,
     /// In the order in which they are sent.
     pub messages: Vec<ScheduledMessage>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<(crate::ScheduledId, super::Grant)>,
 }
 
 impl Record for ScheduledRow {
@@ -49,6 +51,9 @@ pub struct SectionsRow {
     pub user: UserId,
     pub version: u64,
     pub sections: Vec<SidebarSection>,
+    /// The rooms that the user has hidden from the inbox. Each is hidden until its ordinal exceeds this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hidden: Vec<(RoomId, u64)>,
 }
 
 impl Record for SectionsRow {
@@ -58,13 +63,3 @@ impl Record for SectionsRow {
         Key::new(Self::TABLE, &[self.user.as_bytes()], &[])
     }
 }
-
-/// Extends [`SectionsRow`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SectionsExtra {
-    /// The rooms that the user has hidden from the inbox. Each is hidden until its ordinal exceeds this one.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub hidden: Vec<(RoomId, u64)>,
-}
-
-pub type StoredSections = super::Extended<SectionsRow, SectionsExtra>;

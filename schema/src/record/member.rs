@@ -63,6 +63,9 @@ pub struct RoomHead {
     pub head: u64,
     pub ordinal: u64,
     pub at: u64,
+    /// The original time of the latest event, if that is an imported message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent_at: Option<u64>,
 }
 
 impl RoomHead {
@@ -78,16 +81,6 @@ impl Record for RoomHead {
         Self::key_of(self.slot, self.room)
     }
 }
-
-/// The later fields of [`RoomHead`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RoomHeadExtra {
-    /// The original time of the latest event, if that is an imported message.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sent_at: Option<u64>,
-}
-
-pub type StoredRoomHead = super::Extended<RoomHead, RoomHeadExtra>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomListEntry {

@@ -24,7 +24,6 @@ mod backup;
 mod calls;
 mod documents;
 mod e2ee;
-mod extended;
 mod feature;
 mod feed;
 mod files;
@@ -65,7 +64,6 @@ pub use backup::{BackupStatus, KnownStorage, Restored, RestoredAccounts};
 pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;
-pub use extended::Extended;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use feed::{FeedHandover, SharedCursor};
 pub use files::*;
@@ -83,16 +81,12 @@ pub use later::*;
 pub use member::{
     Channel, ChannelName, LastRemoval, MemberRow, RoomAccessRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
 };
-pub use member::{RoomHeadExtra, StoredRoomHead};
 pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;
 pub use prefix::Prefix;
 pub use privacy::*;
-pub use profile::{
-    DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, StatusExpiry, StoredUserSettings, UserIndexState, UserSettings,
-    UserTerm,
-};
+pub use profile::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, UserIndexState, UserSettings, UserTerm};
 pub use recovery::*;
 pub use rules::*;
 pub use search::*;

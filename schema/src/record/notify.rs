@@ -34,11 +34,6 @@ pub struct NotifyAccount {
     pub digested_ties: Vec<(RoomId, u64)>,
     /// Until this time, one job has the right to send a digest.
     pub digest_lease: u64,
-}
-
-/// The fields that a [`NotifyAccount`] row has gained since release 0.4.0.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NotifyAccountExtra {
     /// The IDs of the devices whose apps display their pushes themselves.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub data_only: BTreeSet<String>,
@@ -54,8 +49,6 @@ pub struct PushIssuer {
     pub device: String,
     pub key: IntegrationId,
 }
-
-pub type StoredNotifyAccount = super::Extended<NotifyAccount, NotifyAccountExtra>;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushDevice {

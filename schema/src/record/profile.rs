@@ -15,6 +15,8 @@ pub struct UserSettings {
     pub status_text: String,
     #[serde(default)]
     pub hide_last_seen: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status_until: Option<u64>,
 }
 
 impl UserSettings {
@@ -30,15 +32,6 @@ impl Record for UserSettings {
         Self::key_of(self.user)
     }
 }
-
-/// Extends [`UserSettings`] with the time at which the status text expires.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StatusExpiry {
-    #[serde(default)]
-    pub status_until: Option<u64>,
-}
-
-pub type StoredUserSettings = super::Extended<UserSettings, StatusExpiry>;
 
 /// A row of the user search index. Its key is a keyed hash of a part of the user's names, and is not repeated in the value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

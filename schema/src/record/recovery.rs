@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Extended, Grant, Key, ManagedAccount, Prefix, Record, ScheduledRow, Table};
+use super::{Grant, Key, ManagedAccount, Prefix, Record, ScheduledRow, Table};
 use crate::UserId;
 use crate::id::ScheduledId;
 use crate::rest::{CredentialChange, LinkedIdentity};
@@ -41,37 +41,13 @@ impl Record for AccountRecovery {
     }
 }
 
-/// Extends [`ManagedAccount`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ManagedAccountExtra {
-    /// The identity that created the account, even if it was unlinked since.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub origin: Option<LinkedIdentity>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub grants: Vec<(LinkedIdentity, Grant)>,
-    /// The origin claimed an imported author's placeholder instead of creating the account.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_claimed: bool,
-}
-
-pub type StoredIdentities = Extended<ManagedAccount, ManagedAccountExtra>;
-
-impl ManagedAccountExtra {
+impl ManagedAccount {
     pub fn grant(&self, identity: &LinkedIdentity) -> Option<Grant> {
         self.grants.iter().find(|(linked, _)| linked == identity).map(|(_, grant)| *grant)
     }
 }
 
-/// Extends [`ScheduledRow`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ScheduledExtra {
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub grants: Vec<(ScheduledId, Grant)>,
-}
-
-pub type StoredScheduled = Extended<ScheduledRow, ScheduledExtra>;
-
-impl ScheduledExtra {
+impl ScheduledRow {
     /// The failure of a suspended message.
     pub const SUSPENDED: &str = "this message was scheduled before your account was reset or disabled; send or schedule it again";
 

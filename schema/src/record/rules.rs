@@ -92,10 +92,3 @@ pub struct ReportWatchers {
 }
 
 record!(ReportWatchers in ReportQueues, _row => Key::new(Self::TABLE, &[b"watchers"], &[]));
-
-/// Extends a record with the user who wrote its text, for erasure.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Authorship {
-    #[serde(default)]
-    pub author: Option<UserId>,
-}

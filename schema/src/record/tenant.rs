@@ -40,22 +40,27 @@ impl Record for Tenancy {
 
 /// A [`Tenancy`] in the list of its workspace, ordered by id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TenantEntry(pub Tenancy);
+pub struct TenantEntry {
+    pub kind: TenancyKind,
+    pub id: Uuid,
+    pub workspace: RoomId,
+    /// The user does not join the tenant's workspace.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outside: bool,
+}
+
+impl From<Tenancy> for TenantEntry {
+    fn from(Tenancy { kind, id, workspace }: Tenancy) -> Self {
+        Self { kind, id, workspace, outside: false }
+    }
+}
 
 impl Record for TenantEntry {
     const TABLE: Table = Table::Tenants;
     codec!();
     fn key(&self) -> Key {
-        Key::new(Self::TABLE, &[b"in", &[self.0.kind as u8], self.0.workspace.as_bytes()], &[self.0.id.as_bytes()])
+        Key::new(Self::TABLE, &[b"in", &[self.kind as u8], self.workspace.as_bytes()], &[self.id.as_bytes()])
     }
-}
-
-/// Extends the [`TenantEntry`] of a user.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TenantEntryExtra {
-    /// The user does not join the tenant's workspace.
-    #[serde(default)]
-    pub outside: bool,
 }
 
 /// What a tenant's operator has decided for all of it.

@@ -47,6 +47,10 @@ pub fn check_msgpack<T: Serialize + DeserializeOwned + PartialEq>(kind: &str, na
     }
 }
 
+pub fn read_msgpack(kind: &str, name: &str) -> Vec<u8> {
+    from_hex(&fs::read_to_string(golden_dir(kind).join(format!("{name}.msgpack.hex"))).expect("a golden file"))
+}
+
 /// Checks that every file of a kind, at any level, still decodes as `T` and has a sample.
 pub fn check_all_decode<T: DeserializeOwned>(kind: &str, samples: &[&str]) {
     let mut files: Vec<PathBuf> =

@@ -23,15 +23,16 @@ pub fn check<R: Record + PartialEq>(name: &str, sample: &R) {
     files::check_msgpack("record_key", name, &(key.table.name().to_owned(), key.table as u8, key.partition, key.sort));
 }
 
-/// Checks the added fields, and that the row decodes both with and without them.
-pub fn check_extended<R: Record + PartialEq, E>(name: &str, sample: &Extended<R, E>)
-where
-    E: serde::Serialize + serde::de::DeserializeOwned + PartialEq + Default + Send + Sync,
-{
-    files::check_msgpack("record", name, &sample.extra);
-    assert!(Extended::<R, E>::decode_row(&sample.encode_row()).unwrap() == *sample);
-    assert!(R::decode_row(&sample.encode_row()).unwrap() == sample.record);
-    assert!(Extended::<R, E>::decode_row(&sample.record.encode_row()).unwrap().extra == E::default());
+/// Checks fields that a record gained later. The golden file holds only those, and the row is `base` followed by them.
+pub fn check_added<R: Record + PartialEq>(name: &str, base: &R, sample: &R) {
+    const FIXMAP: u8 = 0x80;
+    let fields = files::read_msgpack("record", name);
+    let mut row = base.encode_row().to_vec();
+    row[0] += fields[0] - FIXMAP;
+    assert_eq!(row[0] & 0xf0, FIXMAP, "{name} has too many fields for this check");
+    row.extend(&fields[1..]);
+    assert!(R::decode_row(&row).unwrap() == *sample, "record/{name}.msgpack.hex decodes to a different value");
+    assert!(R::decode_row(&sample.encode_row()).unwrap() == *sample);
 }
 
 #[test]
@@ -59,7 +60,10 @@ fn history() {
     check("annotation_react", &Annotation(event(9, 4, EventBody::React { target: 3, emoji: "👍".into(), on: true })));
     check("annotation_pin", &Annotation(event(9, 4, EventBody::Pin { target: 3, on: true })));
     check("keyring", &Keyring { wrapped: vec![vec![0xc1, 1, 2].into()] });
-    check("imported_author", &ImportedAuthor { user: ann(), email: Some("ann@example.org".into()), mailed: Some((cmid(), AT)) });
+    check(
+        "imported_author",
+        &ImportedAuthor { user: ann(), email: Some("ann@example.org".into()), mailed: Some((cmid(), AT)), ..ImportedAuthor::default() },
+    );
     let import = schema::rest::RunningImport {
         id: room().to_string(),
         started_at: AT,
@@ -83,9 +87,9 @@ fn rooms_and_metadata() {
     let budget = Some(ViewerBudget { messages_per_second: 20, bytes_per_second: 10_000 });
     let viewer_settings = ViewerSettings { budget, show_custom: true, show_attachments: false };
     check("viewer_settings_row", &ViewerSettingsRow { room, cmid: cmid(), settings: viewer_settings });
-    let head = RoomHead { slot, room, head: 41, ordinal: 30, at: AT };
+    let head = RoomHead { slot, room, head: 41, ordinal: 30, at: AT, sent_at: None };
     check("room_head", &head);
-    check_extended("room_head_extra", &StoredRoomHead { record: head, extra: RoomHeadExtra { sent_at: Some(1_600_000_000_000) } });
+    check_added("room_head_extra", &head, &RoomHead { sent_at: Some(1_600_000_000_000), ..head });
     let pair = Some((ann(), bob()));
     let kind = RoomKind::Direct;
     check("room_summary", &RoomSummary { slot, room, kind, pair, settings: settings(), members: 2, removed: 7, encrypted_since: Some(9) });
@@ -157,7 +161,7 @@ fn users() {
     check("login_from_provider", &Login { from_provider: Some(true), ..rotated });
     let (id, code_hash, note, created_by) = (schema::InviteId::from_bytes([0xab; 16]), [0xab; 32], "for Bob".into(), Some(ann()));
     check("invite", &Invite { id, code_hash, note, created_by, created_at: AT, expires_at: AT + 1, uses: 1, uses_max: 2 });
-    check("disabled", &DisabledAccount { user, since: AT });
+    check("disabled", &DisabledAccount { user, since: AT, ban_only: None, deleted_bot: false });
     check("revocation", &Revocation { login: login(), user, until: AT });
     check("signing_key", &SigningKey { kid: "k1".into(), pkcs8: vec![0x30, 0x2e, 0x02, 0x01], created_at: AT, retired_at: Some(AT) });
 }
@@ -179,9 +183,9 @@ fn features() {
 
 fn accounts() {
     let (user, code_hash) = (ann(), [0xab; 32]);
-    check("user_settings", &UserSettings { user, status_text: "At lunch".into(), hide_last_seen: true });
+    check("user_settings", &UserSettings { user, status_text: "At lunch".into(), hide_last_seen: true, status_until: None });
     let record = UserSettings { user, ..UserSettings::default() };
-    check_extended("status_expiry", &Extended { record, extra: StatusExpiry { status_until: Some(AT) } });
+    check_added("status_expiry", &record, &UserSettings { status_until: Some(AT), ..record.clone() });
     check("directory_entry", &DirectoryEntry { user, name: "ann".into(), display: "Ann".into() });
     check("user_term", &UserTerm { user, partition: Default::default(), sort: Default::default() });
     check("user_index_state", &UserIndexState { secret: code_hash, indexed_up_to: "ann".into(), is_complete: false });

@@ -26,11 +26,11 @@ impl PersonalData for ProfileData {
             let account = self.0.user(user).await?.ok_or(Error::NotFound)?;
             let settings = self.0.stored_settings(user).await?;
             let mut profile = json!(account);
-            profile["status_text"] = json!(settings.record.status_text);
-            if let Some(until) = settings.extra.status_until {
+            profile["status_text"] = json!(settings.status_text);
+            if let Some(until) = settings.status_until {
                 profile["status_until"] = json!(until);
             }
-            profile["hide_last_seen"] = json!(settings.record.hide_last_seen);
+            profile["hide_last_seen"] = json!(settings.hide_last_seen);
             Ok(profile)
         })
     }

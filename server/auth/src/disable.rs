@@ -6,7 +6,7 @@ use features::tenants::Tenants;
 use features::webhooks::AccountChange;
 use schema::error::{Reason, RequestError};
 use schema::future::boxed;
-use schema::record::{DisabledAccount, DisabledCause, Extended, Grant, LastDisabled, ModerationItem, ModerationRow};
+use schema::record::{DisabledAccount, Grant, LastDisabled, ModerationItem, ModerationRow};
 use schema::rest::{Sanction, SanctionKind};
 use schema::{ErrorCode, UserId};
 use store::records::decode;
@@ -15,8 +15,6 @@ use store::{Expect, Range, RecordsExt};
 use super::{Auth, Delegation, Error};
 
 pub(super) const DISABLED: Error = Error::Denied(Reason::AccountDisabled);
-
-type Row = Extended<DisabledAccount, DisabledCause>;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Cause {
@@ -68,8 +66,8 @@ impl Auth {
         if is_banned {
             return self.disable(user, Cause::Ban).await;
         }
-        let row = self.records().fetch::<Row>(DisabledAccount::key_of(user)).await?;
-        if row.is_some_and(|(row, _)| row.extra.ban_only != Some(false)) && !self.is_erased(user).await? {
+        let row = self.records().fetch::<DisabledAccount>(DisabledAccount::key_of(user)).await?;
+        if row.is_some_and(|(row, _)| row.ban_only != Some(false)) && !self.is_erased(user).await? {
             self.enable(user).await?;
         }
         Ok(())
@@ -109,11 +107,10 @@ impl Auth {
         let epoch = self.next_epoch(user).await?;
         Box::pin(self.suspend_items(user, epoch)).await?;
         self.put(&LastDisabled { user, at: epoch }, Expect::Any).await?;
-        let disable = |row: Option<Row>| {
-            let before = row.map(|row| row.extra);
+        let disable = |before: Option<DisabledAccount>| {
             let ban_only = Some(cause == Cause::Ban && before.is_none_or(|before| before.ban_only == Some(true)));
             let deleted_bot = cause == Cause::DeletedBot || before.is_some_and(|before| before.deleted_bot);
-            Ok(Extended { record: DisabledAccount { user, since: self.now() }, extra: DisabledCause { ban_only, deleted_bot } })
+            Ok(DisabledAccount { user, since: self.now(), ban_only, deleted_bot })
         };
         self.update(DisabledAccount::key_of(user), disable).await?;
         if was_enabled {
@@ -123,12 +120,12 @@ impl Auth {
     }
 
     /// One entry for each of `users`, in the same order. It is `None` for an enabled account.
-    pub async fn disabled_causes(&self, users: &[UserId]) -> Result<Vec<Option<DisabledCause>>, Error> {
+    pub async fn disabled_causes(&self, users: &[UserId]) -> Result<Vec<Option<DisabledAccount>>, Error> {
         let ranges: Vec<Range> = users.iter().map(|user| Range::one(DisabledAccount::key_of(*user))).collect();
         let mut causes = Vec::with_capacity(users.len());
         for rows in self.records().scan_all(ranges).await? {
-            let row = rows.first().map(decode::<Row>).transpose()?;
-            causes.push(row.map(|row| row.extra));
+            let row = rows.first().map(decode::<DisabledAccount>).transpose()?;
+            causes.push(row);
         }
         Ok(causes)
     }

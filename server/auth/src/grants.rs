@@ -25,7 +25,7 @@ impl Delegation {
 /// A session that predates grants has no epoch; revocation alone ends it.
 pub(super) fn grant_of(session: &Granted<Login>) -> Grant {
     let login = &session.record;
-    session.extra.grant.unwrap_or_else(|| Grant {
+    session.grant.unwrap_or_else(|| Grant {
         account: Some(Basis { user: login.user, epoch: u64::MAX }),
         issuer: Issuer::Server,
         ceiling: if login.label == SERVER_API_LABEL { Ceiling::Chat } else { Ceiling::Full },

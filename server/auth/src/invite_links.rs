@@ -99,7 +99,7 @@ impl Auth {
     }
 
     async fn link_grant(&self, link: &InviteLink) -> Result<Grant, Error> {
-        let stored = self.records().fetch::<Granted<InviteLink>>(link.key()).await?.and_then(|(stored, _)| stored.extra.grant);
+        let stored = self.records().fetch::<Granted<InviteLink>>(link.key()).await?.and_then(|(stored, _)| stored.grant);
         Ok(stored.unwrap_or(code_grant(None, Issuer::User(Basis { user: link.created_by, epoch: link.created_at }))))
     }
 

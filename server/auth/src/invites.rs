@@ -85,7 +85,7 @@ impl Auth {
     pub(super) async fn is_usable(&self, stored: &Granted<Invite>) -> Result<bool, Error> {
         let Invite { created_by, created_at, expires_at, uses, uses_max, .. } = stored.record;
         let issuer = created_by.map_or(Issuer::Server, |user| Issuer::Admin(Basis { user, epoch: created_at }));
-        Ok(self.now() <= expires_at && uses < uses_max && self.is_valid(&stored.extra.grant.unwrap_or(code_grant(None, issuer))).await?)
+        Ok(self.now() <= expires_at && uses < uses_max && self.is_valid(&stored.grant.unwrap_or(code_grant(None, issuer))).await?)
     }
 
     /// Returns the usable invitations and deletes the others.

@@ -110,5 +110,5 @@ fn grant_of(stored: &Granted<PasswordReset>) -> Grant {
     let is_mailed = created_by == UserId::SYSTEM;
     let epoch = expires_at.saturating_sub(if is_mailed { super::mail::RESET_LIFETIME_MS } else { LIFETIME_MS });
     let issuer = if is_mailed { Issuer::Server } else { Issuer::Admin(Basis { user: created_by, epoch }) };
-    stored.extra.grant.unwrap_or(code_grant(Some(Basis { user, epoch }), issuer))
+    stored.grant.unwrap_or(code_grant(Some(Basis { user, epoch }), issuer))
 }

@@ -2,7 +2,7 @@
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;
-use schema::record::{StoredUserSettings, User, UserSettings};
+use schema::record::{User, UserSettings};
 use schema::rest::ChangeProfile;
 use store::ephemeral::Budget;
 use store::{Expect, Put, RecordsExt};
@@ -39,12 +39,12 @@ impl Auth {
             self.records().sync().await?;
         }
         if status_text.is_some() || hide_last_seen.is_some() {
-            self.update(UserSettings::key_of(user), |stored: Option<StoredUserSettings>| {
+            self.update(UserSettings::key_of(user), |stored: Option<UserSettings>| {
                 let mut row = stored.unwrap_or_else(|| default_settings(user));
                 if let Some(text) = &status_text {
-                    (row.record.status_text, row.extra.status_until) = (text.clone(), status_until);
+                    (row.status_text, row.status_until) = (text.clone(), status_until);
                 }
-                row.record.hide_last_seen = hide_last_seen.unwrap_or(row.record.hide_last_seen);
+                row.hide_last_seen = hide_last_seen.unwrap_or(row.hide_last_seen);
                 Ok(row)
             })
             .await?;
@@ -89,29 +89,24 @@ impl Auth {
         Err(Error::Retry)
     }
 
-    /// Like `current_settings`, without the expiry times.
-    pub async fn settings_of(&self, users: Vec<UserId>) -> Result<Vec<UserSettings>, Error> {
-        Ok(self.current_settings(users).await?.into_iter().map(|row| row.record).collect())
-    }
-
     /// The settings of these users, in the same order, without expired statuses.
-    pub async fn current_settings(&self, users: Vec<UserId>) -> Result<Vec<StoredUserSettings>, Error> {
-        let mut rows: Vec<StoredUserSettings> =
+    pub async fn current_settings(&self, users: Vec<UserId>) -> Result<Vec<UserSettings>, Error> {
+        let mut rows: Vec<UserSettings> =
             stream::iter(users).map(|user| self.stored_settings(user)).buffered(READS_IN_FLIGHT).try_collect().await?;
         for row in &mut rows {
-            if row.extra.status_until.take_if(|until| *until <= self.now()).is_some() {
-                row.record.status_text.clear();
+            if row.status_until.take_if(|until| *until <= self.now()).is_some() {
+                row.status_text.clear();
             }
         }
         Ok(rows)
     }
 
-    pub(super) async fn stored_settings(&self, user: UserId) -> Result<StoredUserSettings, Error> {
+    pub(super) async fn stored_settings(&self, user: UserId) -> Result<UserSettings, Error> {
         let stored = self.records().fetch(UserSettings::key_of(user)).await?;
         Ok(stored.map_or_else(|| default_settings(user), |(settings, _)| settings))
     }
 }
 
-fn default_settings(user: UserId) -> StoredUserSettings {
-    StoredUserSettings { record: UserSettings { user, ..UserSettings::default() }, ..StoredUserSettings::default() }
+fn default_settings(user: UserId) -> UserSettings {
+    UserSettings { user, ..UserSettings::default() }
 }

@@ -73,11 +73,11 @@ async fn describe(http: &Http, api: &ServerApi, entries: Vec<InboxEntry>, user: 
     let data = stored_room_data(&api.host, &ids).await?;
     let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| InboxRoom {
         state: entry.state,
-        external_id: data.record.external_id,
-        custom: data.record.custom,
+        external_id: data.external_id,
+        custom: data.custom,
         last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
         participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
-        labels: data.extra.labels,
+        labels: data.labels,
     });
     Ok(rooms.collect())
 }

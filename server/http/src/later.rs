@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use features::later::{Reminders, Scheduled};
 use schema::id::ScheduledId;
-use schema::record::ScheduledExtra;
+use schema::record::ScheduledRow;
 use schema::rest::{ReminderList, ScheduleMessage, ScheduledFailure, ScheduledMessage, ScheduledMessages, ScheduledState, SetReminder};
 use schema::{ErrorCode, RoomId};
 
@@ -24,7 +24,7 @@ pub async fn scheduled(
     let suspended = if list.messages.is_empty() { Vec::new() } else { suspended_messages(&http, who.user).await? };
     for message in list.messages.iter_mut().filter(|message| message.state == ScheduledState::Waiting && suspended.contains(&message.id)) {
         message.state = ScheduledState::Failed;
-        message.failure = Some(ScheduledFailure { code: ErrorCode::Forbidden, detail: ScheduledExtra::SUSPENDED.to_owned() });
+        message.failure = Some(ScheduledFailure { code: ErrorCode::Forbidden, detail: ScheduledRow::SUSPENDED.to_owned() });
     }
     Ok(Json(list))
 }

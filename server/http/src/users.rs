@@ -6,7 +6,6 @@ use features::bots::Bots;
 use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
 use hubbub_auth::{Identity, profile_of};
-use schema::record::Extended;
 use schema::rest::{Affiliations, ChangeProfile, Profile, Profiles};
 use schema::{ErrorCode, RoomId, UserId, limits};
 use serde::Deserialize;
@@ -104,10 +103,10 @@ async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Re
     let settings = http.0.auth.current_settings(ids).await?;
     let bots = http.enabled::<Bots>();
     let mut complete = Vec::with_capacity(profiles.len());
-    for (((profile, seen), Extended { record: settings, extra }), cause) in profiles.into_iter().zip(presence).zip(settings).zip(causes) {
+    for (((profile, seen), settings), cause) in profiles.into_iter().zip(presence).zip(settings).zip(causes) {
         let is_bot = bots.is_some_and(|bots| bots.contains(profile.id));
         complete.push(Profile {
-            status_until: extra.status_until,
+            status_until: settings.status_until,
             disabled: cause.is_some(),
             bot: is_bot || cause.is_some_and(|cause| cause.deleted_bot),
             status: seen.status,

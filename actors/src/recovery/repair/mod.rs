@@ -75,7 +75,7 @@ impl Repair<'_> {
 
         let mut rows = scan.state.rows_without(room.id, &effects.uncertain_members);
         let Position { seq: head, ordinal, at } = scan.last;
-        rows.push(Write::put(&RoomHead { slot: room.slot, room: room.id, head, ordinal, at }, head));
+        rows.push(Write::put(&RoomHead { slot: room.slot, room: room.id, head, ordinal, at, sent_at: None }, head));
         let outdated = room.outdated(rows).await?;
         // A reader may be about to store a summary of the damaged rows.
         let changes_originals = outdated.iter().any(|write| write.key.table != Table::RoomHeads);

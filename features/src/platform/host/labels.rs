@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use schema::record::{Key, ManagedAccount, Record, RoomAppData, StoredRoomData, Table, User};
+use schema::record::{Key, ManagedAccount, Record, RoomAppData, Table, User};
 use schema::{RoomId, UserId};
 use store::memory::Bounds;
 use store::records::decode;
@@ -114,9 +114,9 @@ impl Host {
         let cells: Vec<_> = rooms.iter().map(|room| cell_of(&self.labels.room_labels, room)).collect();
         let missing: Vec<usize> = (0..rooms.len()).filter(|index| cells[*index].get().is_none()).collect();
         let keys: Vec<Key> = missing.iter().map(|index| RoomAppData::key_of(rooms[*index])).collect();
-        let stored = rows::get_all::<StoredRoomData>(self, keys).await?;
+        let stored = rows::get_all::<RoomAppData>(self, keys).await?;
         for (index, row) in missing.into_iter().zip(stored) {
-            cells[index].get_or_init(|| row.unwrap_or_default().extra.labels);
+            cells[index].get_or_init(|| row.unwrap_or_default().labels);
         }
         let has_all = |labels: &Vec<String>| wanted.iter().all(|label| labels.contains(label));
         Ok(cells.iter().map(|cell| cell.get().is_some_and(has_all)).collect())

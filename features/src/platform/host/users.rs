@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use schema::client::Status;
-use schema::record::{BotRecord, DisabledAccount, DisabledCause, DraftRow, ErasureRow, Extended, Key};
+use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, Key};
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, UserId};
 use store::{Error, Range, RecordsExt, Write};
@@ -114,9 +114,9 @@ impl Host {
 
     /// Whether the account was erased, or was a bot until it was deleted.
     pub(crate) async fn is_deleted_account(&self, user: UserId) -> Result<bool, Error> {
-        let disabled = self.records().fetch::<Extended<DisabledAccount, DisabledCause>>(DisabledAccount::key_of(user)).await?;
+        let disabled = self.records().fetch::<DisabledAccount>(DisabledAccount::key_of(user)).await?;
         let Some((row, _)) = disabled else { return Ok(false) };
-        Ok(row.extra.deleted_bot || self.is_erased(user).await?)
+        Ok(row.deleted_bot || self.is_erased(user).await?)
     }
 
     /// Whether the user's erasure has been requested, finished or not.

@@ -158,7 +158,7 @@ impl<'a> Authors<'a> {
         let email = author.email.as_deref().and_then(|address| parse_address(address).ok()).map(|address| address.to_string());
         let stored = rows::get::<ImportedAuthor>(&self.cx.host, ImportedAuthor::key_of(user)).await?;
         if stored.is_none_or(|stored| stored.email.is_none() && email.is_some()) {
-            self.cx.host.records().store(&ImportedAuthor { user, email, mailed: None }, Expect::Any).await?;
+            self.cx.host.records().store(&ImportedAuthor { user, email, ..ImportedAuthor::default() }, Expect::Any).await?;
         }
         Ok(())
     }

@@ -6,5 +6,5 @@ use crate::golden::record::check;
 use crate::golden::sample::room;
 
 pub fn records() {
-    check("assistant_room", &AssistantRoom { room: room(), enabled_at: Some(7), instructions: "Answer briefly.".into() });
+    check("assistant_room", &AssistantRoom { room: room(), enabled_at: Some(7), instructions: "Answer briefly.".into(), author: None });
 }

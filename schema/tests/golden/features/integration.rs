@@ -6,7 +6,7 @@ use schema::content::Custom;
 use schema::record::*;
 use schema::rest;
 
-use crate::golden::record::{check, check_extended};
+use crate::golden::record::{check, check_added};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -15,24 +15,13 @@ pub fn records() {
     let scopes = rest::ApiScope::ALL.to_vec();
     check("api_key", &ApiKeyRecord { id, hash, name: "backend".into(), scopes, created_at: AT, revoked_at: Some(AT + 1) });
 
-    let webhook = schema::record::WebhookTarget { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
-    let record = WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) };
+    let webhook = WebhookTarget { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
+    let record = WebhookRecord { previous: Some((secret(), AT)), ..WebhookRecord::new(webhook, secret()) };
     check("webhook", &record);
-    let extra = WebhookCoverage { dead_letter_after: Some(5), ..WebhookCoverage::default() };
-    check_extended("webhook_dead_letter_policy", &StoredWebhook { record: record.clone(), extra });
-    let extra = WebhookExtra { room_starts: vec![(room(), AT)], others_start: AT + 1, dead_letter_after: Some(5), batch: true };
-    let batching = FullWebhookRecord { record: record.clone(), extra };
-    check_extended("webhook_batch", &batching);
-    let released = StoredWebhook::decode_row(&batching.encode_row()).unwrap();
-    let upgraded = FullWebhookRecord::decode_row(&released.encode_row()).unwrap();
-    assert_eq!(upgraded.extra, WebhookExtra { batch: false, ..batching.extra });
-    check_extended(
-        "webhook_coverage",
-        &StoredWebhook {
-            record,
-            extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1, dead_letter_after: None },
-        },
-    );
+    check_added("webhook_dead_letter_policy", &record, &WebhookRecord { dead_letter_after: Some(5), ..record.clone() });
+    let covering = WebhookRecord { room_starts: vec![(room(), AT)], others_start: AT + 1, ..record.clone() };
+    check_added("webhook_coverage", &record, &covering);
+    check_added("webhook_batch", &record, &WebhookRecord { dead_letter_after: Some(5), batch: true, ..covering });
     let (status, error) = (Some(500), Some("HTTP 500".to_owned()));
     let delivery = rest::WebhookDelivery { room: room(), seq: 4, event, at: AT, duration_ms: 12, replay: false, status, error };
     let letter = schema::rest::DeadLetter { room: room(), seq: 7, target: Some(3), event: delivery.event, status: 400, at: AT };
@@ -51,10 +40,10 @@ pub fn records() {
 
     let custom: Custom = schema::wire::from_json(br#"{"plan":"pro"}"#).unwrap();
     check("user_app_data", &UserAppData { user: ann(), custom: custom.clone() });
-    let record = RoomAppData { room: room(), external_id: Some("ticket-42".into()), custom: Some(custom) };
+    let record = RoomAppData { external_id: Some("ticket-42".into()), custom: Some(custom), ..RoomAppData::empty(room()) };
     check("room_app_data", &record);
     let member = Some(rest::RoleRights { allow: Some(vec![Right::Post]), deny: vec![Right::DeleteOthers] });
     let room_types = vec![rest::RoomType { name: "ticket".into(), owner: None, moderator: None, member, guest: None }];
-    let extra = RoomExtra { labels: vec!["open".into()], room_type: Some("ticket".into()), room_types };
-    check_extended("room_extra", &StoredRoomData { record, extra });
+    let typed = RoomAppData { labels: vec!["open".into()], room_type: Some("ticket".into()), room_types, ..record.clone() };
+    check_added("room_extra", &record, &typed);
 }

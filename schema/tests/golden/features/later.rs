@@ -6,7 +6,7 @@ use schema::id::{ScheduledId, SectionId};
 use schema::record::*;
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState, SidebarSection};
 
-use crate::golden::record::{check, check_extended};
+use crate::golden::record::{check, check_added};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -23,15 +23,15 @@ pub fn records() {
         failure: (state == ScheduledState::Failed).then(|| ScheduledFailure { code: ErrorCode::Archived, detail: "archived".into() }),
     };
     let messages = [ScheduledState::Waiting, ScheduledState::Sending, ScheduledState::Failed].map(message).to_vec();
-    let record = ScheduledRow { user: ann(), messages };
+    let record = ScheduledRow { user: ann(), messages, grants: Vec::new() };
     check("scheduled_messages", &record);
     let grant = Grant { account: Some(Basis { user: ann(), epoch: AT }), issuer: Issuer::Server, ceiling: Ceiling::Full, proved_at: AT };
-    let extra = ScheduledExtra { grants: vec![(record.messages[0].id, grant)] };
-    check_extended("scheduled_grants", &Extended { record, extra });
+    let granted = ScheduledRow { grants: vec![(record.messages[0].id, grant)], ..record.clone() };
+    check_added("scheduled_grants", &record, &granted);
     check("reminders", &RemindersRow { user: ann(), reminders: vec![StoredReminder { room: room(), seq: 7, at: AT, due: true }] });
     let id = SectionId::from_bytes([8; 16]);
     let section = SidebarSection { id, workspace: Some(room()), name: "Projects".into(), collapsed: true, rooms: vec![room()] };
-    let record = SectionsRow { user: ann(), version: 3, sections: vec![section] };
+    let record = SectionsRow { user: ann(), version: 3, sections: vec![section], hidden: Vec::new() };
     check("sidebar_sections", &record);
-    check_extended("hidden_rooms", &Extended { record, extra: SectionsExtra { hidden: vec![(room(), 7)] } });
+    check_added("hidden_rooms", &record, &SectionsRow { hidden: vec![(room(), 7)], ..record.clone() });
 }

@@ -8,7 +8,7 @@ use schema::rest::{
     ThreadPreference,
 };
 
-use crate::golden::record::{check, check_extended};
+use crate::golden::record::{check, check_added};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -25,11 +25,9 @@ pub fn records() {
     };
     check("notify_account", &account());
     check("notify_account_ties", &NotifyAccount { activity_read_ties: vec![(room, 7)], digested_ties: vec![(room, 9)], ..account() });
-    let extra = NotifyAccountExtra { data_only: ["s1".to_owned()].into(), issuers: Vec::new() };
-    check_extended("notify_account_extra", &StoredNotifyAccount { record: account(), extra });
+    check_added("notify_account_extra", &account(), &NotifyAccount { data_only: ["s1".to_owned()].into(), ..account() });
     let issuers = vec![PushIssuer { device: "s1".into(), key: IntegrationId::from_bytes([6; 16]) }];
-    let extra = NotifyAccountExtra { issuers, ..NotifyAccountExtra::default() };
-    check_extended("notify_account_issuers", &StoredNotifyAccount { record: account(), extra });
+    check_added("notify_account_issuers", &account(), &NotifyAccount { issuers, ..account() });
     check("email_owner", &EmailOwner { address: "Ann@example.org".into(), user });
     check("push_claim", &PushClaim { digest: [7; 32], user, at: AT });
     check("push_backfill", &PushBackfill { finished_at: AT });
@@ -76,6 +74,6 @@ fn account() -> NotifyAccount {
         activity_read_ties: Vec::new(),
         digested: AT,
         digested_ties: Vec::new(),
-        digest_lease: 0,
+        ..NotifyAccount::default()
     }
 }

@@ -5,8 +5,8 @@ use schema::record::*;
 use schema::rest::{ServerSettings, SignUpMode};
 use schema::{EventBody, IntegrationId};
 
-use crate::golden::files::check_msgpack;
-use crate::golden::record::check;
+use crate::golden::files::read_msgpack;
+use crate::golden::record::{check, check_added};
 use crate::golden::sample::*;
 
 fn grant(issuer: Issuer) -> Grant {
@@ -30,10 +30,12 @@ pub fn records() {
     let basis = Basis { user: bob(), epoch: AT };
     let issuers = [Issuer::Server, Issuer::ApiKey(IntegrationId(cmid().0)), Issuer::Admin(basis), Issuer::User(basis)];
     for (number, issuer) in issuers.into_iter().enumerate() {
-        check_msgpack("record", &format!("stored_grant_{number}"), &StoredGrant { grant: Some(grant(issuer)) });
+        let field = std::collections::BTreeMap::from([("grant".to_owned(), grant(issuer))]);
+        assert_eq!(read_msgpack("record", &format!("stored_grant_{number}")), schema::wire::to_msgpack(&field));
     }
-    check_msgpack("record", "disabled_cause", &DisabledCause { ban_only: Some(true), deleted_bot: false });
-    check_msgpack("record", "authorship", &Authorship { author: Some(user) });
+    let disabled = DisabledAccount { user, since: AT, ban_only: None, deleted_bot: false };
+    check_added("disabled_cause", &disabled, &DisabledAccount { ban_only: Some(true), ..disabled });
+    check_added("authorship", &AssistantRoom::default(), &AssistantRoom { author: Some(user), ..AssistantRoom::default() });
 }
 
 #[test]
@@ -43,5 +45,5 @@ fn an_extended_row_and_its_released_type_read_each_other() {
     assert!(Granted::<PasswordReset>::decode_row(&extended.encode_row()).unwrap() == extended);
     assert!(PasswordReset::decode_row(&extended.encode_row()).unwrap() == reset);
     let from_release = Granted::<PasswordReset>::decode_row(&reset.encode_row()).unwrap();
-    assert!(from_release.record == reset && from_release.extra.grant.is_none());
+    assert!(from_release.record == reset && from_release.grant.is_none());
 }

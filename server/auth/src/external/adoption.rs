@@ -4,7 +4,7 @@
 //! It keeps the other identity, so that it is still found if the setting is removed, but no later issuer can take it over.
 
 use features::tenants::{issuer_in, split_issuer};
-use schema::record::{StoredIdentities, User};
+use schema::record::{ManagedAccount, User};
 use schema::rest::LinkedIdentity;
 
 use crate::{Auth, Error};
@@ -25,9 +25,9 @@ impl Auth {
         if origin.is_some_and(|origin| origin != earlier && origin != *identity) {
             return Ok(None);
         }
-        let list_origin = |row: &mut StoredIdentities| {
+        let list_origin = |row: &mut ManagedAccount| {
             super::list(row, identity);
-            row.extra.origin = Some(identity.clone());
+            row.origin = Some(identity.clone());
         };
         self.change_identities(user.id, list_origin).await?;
         let owner = self.claim_identity(identity, user.id).await?;

@@ -7,7 +7,7 @@ use features::platform::credentials::code_grant;
 use features::tenants::Tenants;
 use schema::UserId;
 use schema::error::Reason;
-use schema::record::{Credential, Issuer, ManagedAccount, PasswordReset, StoredIdentities, User};
+use schema::record::{Credential, Issuer, ManagedAccount, PasswordReset, User};
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 
 use super::linking::has_issuer;
@@ -70,7 +70,7 @@ impl Auth {
     }
 
     pub(crate) async fn is_claimed_by_identity(&self, user: UserId) -> Result<bool, Error> {
-        Ok(self.stored_identities(user).await?.extra.is_claimed)
+        Ok(self.stored_identities(user).await?.is_claimed)
     }
 
     /// Errors: `NotFound` if another claim came first, `Rule`, `Forbidden`.
@@ -87,13 +87,13 @@ impl Auth {
         }
         self.close_setup().await?;
         let mut claimed = no_identities(user);
-        claimed.record.identities.push(identity.clone());
-        claimed.extra.origin = Some(identity.clone());
-        claimed.extra.grants.push((identity.clone(), grant));
-        claimed.extra.is_claimed = true;
-        let keep_first = |stored: Option<StoredIdentities>| Ok(stored.unwrap_or_else(|| claimed.clone()));
-        let row: StoredIdentities = self.update(ManagedAccount::key_of(user), keep_first).await?;
-        if row.extra.origin != claimed.extra.origin || !row.record.identities.contains(identity) {
+        claimed.identities.push(identity.clone());
+        claimed.origin = Some(identity.clone());
+        claimed.grants.push((identity.clone(), grant));
+        claimed.is_claimed = true;
+        let keep_first = |stored: Option<ManagedAccount>| Ok(stored.unwrap_or_else(|| claimed.clone()));
+        let row: ManagedAccount = self.update(ManagedAccount::key_of(user), keep_first).await?;
+        if row.origin != claimed.origin || !row.identities.contains(identity) {
             return Err(Error::NotFound);
         }
         self.identities_changed(user);
@@ -110,7 +110,7 @@ impl Auth {
     /// For an identity that has another account, and so cannot finish a claim that it began. The placeholder's code is valid again.
     async fn undo_claim(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
         let row = self.stored_identities(user).await?;
-        if row.extra.is_claimed && row.record.identities == std::slice::from_ref(identity) {
+        if row.is_claimed && row.identities == std::slice::from_ref(identity) {
             self.records().delete(ManagedAccount::key_of(user)).await?;
             self.identities_changed(user);
         }

@@ -8,7 +8,7 @@ use features::tenants::split_issuer;
 use schema::UserId;
 use schema::error::Reason;
 use schema::future::boxed;
-use schema::record::{Credential, ExternalIdentity, Grant, ManagedAccount, StoredIdentities};
+use schema::record::{Credential, ExternalIdentity, Grant, ManagedAccount};
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 use store::RecordsExt;
 
@@ -58,7 +58,7 @@ impl Auth {
         self.check_can_link(user).await?;
         self.settle_origin(user).await?;
         // Listed first, so that an identity that can sign in is always visible to the user and to erasure.
-        let list = |row: &mut StoredIdentities| {
+        let list = |row: &mut ManagedAccount| {
             super::list(row, identity);
             set_grant(row, identity, grant);
         };
@@ -87,11 +87,11 @@ impl Auth {
     }
 
     async fn unlist_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
-        let unlist = |row: &mut StoredIdentities| {
-            row.record.identities.retain(|listed| listed != identity);
-            row.extra.grants.retain(|(listed, _)| listed != identity);
-            if row.record.identities.is_empty() {
-                row.extra.origin = None;
+        let unlist = |row: &mut ManagedAccount| {
+            row.identities.retain(|listed| listed != identity);
+            row.grants.retain(|(listed, _)| listed != identity);
+            if row.identities.is_empty() {
+                row.origin = None;
             }
         };
         self.change_identities(user, unlist).await
@@ -117,13 +117,13 @@ impl Auth {
         let row = self.stored_identities(user).await?;
         let origin = self.origin(&row).await?;
         let is_origin = origin.as_ref() == Some(identity);
-        if is_origin && !row.extra.is_claimed {
+        if is_origin && !row.is_claimed {
             return Ok(());
         }
         if !is_origin && !self.permits_others(user, origin.as_ref()).await? {
             return Err(NOT_PERMITTED);
         }
-        if self.recovery(user).await?.suspends(row.extra.grant(identity)) { Err(SUSPENDED) } else { Ok(()) }
+        if self.recovery(user).await?.suspends(row.grant(identity)) { Err(SUSPENDED) } else { Ok(()) }
     }
 
     pub async fn identity_states(&self, user: UserId) -> Result<Vec<IdentityState>, Error> {
@@ -133,10 +133,10 @@ impl Auth {
         let recovery = self.recovery(user).await?;
         let state = |identity: &LinkedIdentity| {
             let is_origin = origin.as_ref() == Some(identity);
-            let is_suspended = (!is_origin || row.extra.is_claimed) && recovery.suspends(row.extra.grant(identity));
+            let is_suspended = (!is_origin || row.is_claimed) && recovery.suspends(row.grant(identity));
             IdentityState { identity: identity.clone(), is_suspended, can_sign_in: (is_origin || permits_others) && !is_suspended }
         };
-        Ok(row.record.identities.iter().map(state).collect())
+        Ok(row.identities.iter().map(state).collect())
     }
 
     /// A password already signs in without the issuer, so a linked identity escapes no further rule.
@@ -147,11 +147,11 @@ impl Auth {
     }
 
     /// A row from release 0.3.0 or earlier names no origin. Its first identity counts, unless that may have been linked with a password.
-    pub(super) async fn origin(&self, row: &StoredIdentities) -> Result<Option<LinkedIdentity>, Error> {
-        let first = row.record.identities.first().filter(|first| row.extra.grant(first).is_none());
-        let (None, Some(first)) = (&row.extra.origin, first) else { return Ok(row.extra.origin.clone()) };
+    pub(super) async fn origin(&self, row: &ManagedAccount) -> Result<Option<LinkedIdentity>, Error> {
+        let first = row.identities.first().filter(|first| row.grant(first).is_none());
+        let (None, Some(first)) = (&row.origin, first) else { return Ok(row.origin.clone()) };
         let is_linkable = self.linking().is_none_or(|policy| has_issuer(&policy.providers, &first.issuer));
-        let is_linked = is_linkable && self.records().get(Credential::key_of(row.record.user)).await?.is_some();
+        let is_linked = is_linkable && self.records().get(Credential::key_of(row.user)).await?.is_some();
         Ok((!is_linked).then(|| first.clone()))
     }
 
@@ -159,14 +159,14 @@ impl Auth {
     pub(crate) async fn settle_origin(&self, user: UserId) -> Result<(), Error> {
         boxed(async move {
             let row = self.stored_identities(user).await?;
-            let (None, Some(origin)) = (&row.extra.origin, self.origin(&row).await?) else { return Ok(()) };
+            let (None, Some(origin)) = (&row.origin, self.origin(&row).await?) else { return Ok(()) };
             // With a password, the inference rests on the configured providers, which may change.
             if self.records().get(Credential::key_of(user)).await?.is_some() {
                 return Ok(());
             }
-            let settle = |row: &mut StoredIdentities| {
-                if row.extra.origin.is_none() && row.record.identities.contains(&origin) {
-                    row.extra.origin = Some(origin.clone());
+            let settle = |row: &mut ManagedAccount| {
+                if row.origin.is_none() && row.identities.contains(&origin) {
+                    row.origin = Some(origin.clone());
                 }
             };
             self.change_identities(user, settle).await
@@ -174,16 +174,16 @@ impl Auth {
         .await
     }
 
-    pub(super) async fn stored_identities(&self, user: UserId) -> Result<StoredIdentities, Error> {
-        let stored = self.records().fetch::<StoredIdentities>(ManagedAccount::key_of(user)).await?;
+    pub(super) async fn stored_identities(&self, user: UserId) -> Result<ManagedAccount, Error> {
+        let stored = self.records().fetch::<ManagedAccount>(ManagedAccount::key_of(user)).await?;
         Ok(stored.map_or_else(|| super::no_identities(user), |(row, _)| row))
     }
 }
 
-fn set_grant(row: &mut StoredIdentities, identity: &LinkedIdentity, grant: Grant) {
-    row.extra.grants.retain(|(listed, _)| listed != identity);
-    if row.record.identities.contains(identity) {
-        row.extra.grants.push((identity.clone(), grant));
+fn set_grant(row: &mut ManagedAccount, identity: &LinkedIdentity, grant: Grant) {
+    row.grants.retain(|(listed, _)| listed != identity);
+    if row.identities.contains(identity) {
+        row.grants.push((identity.clone(), grant));
     }
 }
 

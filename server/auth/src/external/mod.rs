@@ -13,7 +13,7 @@ use futures_util::future::BoxFuture;
 use schema::UserId;
 use schema::error::RequestError;
 use schema::future::boxed;
-use schema::record::{ExternalIdentity, ManagedAccount, StoredIdentities, User};
+use schema::record::{ExternalIdentity, ManagedAccount, User};
 use schema::rest::LinkedIdentity;
 use store::{Expect, Put, RecordsExt};
 use uuid::Uuid;
@@ -101,9 +101,9 @@ impl Auth {
         if let Some(user) = self.user(id).await? {
             return Ok((user, false));
         }
-        let list_origin = |row: &mut StoredIdentities| {
+        let list_origin = |row: &mut ManagedAccount| {
             list(row, identity);
-            row.extra.origin = Some(identity.clone());
+            row.origin = Some(identity.clone());
         };
         self.change_identities(id, list_origin).await?;
         self.prepare_account(id, identity).await?;
@@ -161,11 +161,11 @@ impl Auth {
         Ok(self.update(ExternalIdentity::key_of(&digest), keep_owner).await?.user)
     }
 
-    async fn change_identities(&self, user: UserId, change: impl Fn(&mut StoredIdentities)) -> Result<(), Error> {
-        let apply = |stored: Option<StoredIdentities>| {
+    async fn change_identities(&self, user: UserId, change: impl Fn(&mut ManagedAccount)) -> Result<(), Error> {
+        let apply = |stored: Option<ManagedAccount>| {
             let mut row = stored.unwrap_or_else(|| no_identities(user));
             change(&mut row);
-            if row.record.identities.len() > IDENTITIES_MAX {
+            if row.identities.len() > IDENTITIES_MAX {
                 return Err(Error::Invalid(format!("an account can have at most {IDENTITIES_MAX} linked identities")));
             }
             Ok(row)
@@ -208,13 +208,13 @@ impl Auth {
     }
 }
 
-fn no_identities(user: UserId) -> StoredIdentities {
-    StoredIdentities { record: ManagedAccount { user, identities: Vec::new() }, extra: Default::default() }
+fn no_identities(user: UserId) -> ManagedAccount {
+    ManagedAccount { user, ..ManagedAccount::default() }
 }
 
-fn list(row: &mut StoredIdentities, identity: &LinkedIdentity) {
-    if !row.record.identities.contains(identity) {
-        row.record.identities.push(identity.clone());
+fn list(row: &mut ManagedAccount, identity: &LinkedIdentity) {
+    if !row.identities.contains(identity) {
+        row.identities.push(identity.clone());
     }
 }
 

@@ -24,7 +24,7 @@ impl Auth {
     pub async fn api_key_creators(&self) -> Result<BTreeMap<String, UserId>, Error> {
         let keys = self.records().list::<Granted<ApiKeyRecord>>(Range::all(ApiKeyRecord::partition(), KEYS_MAX)).await?;
         let active = keys.into_iter().filter(|(key, _)| key.record.revoked_at.is_none());
-        Ok(active.filter_map(|(key, _)| Some((key.record.id.to_string(), key.extra.grant?.account?.user))).collect())
+        Ok(active.filter_map(|(key, _)| Some((key.record.id.to_string(), key.grant?.account?.user))).collect())
     }
 
     /// The active keys that the user created.

@@ -11,7 +11,7 @@ use features::notify::Notifier;
 use features::platform::credentials::code_grant;
 use features::privacy::Exports;
 use schema::id::ScheduledId;
-use schema::record::{Ceiling, Grant, Issuer, Record, ScheduledRow, StoredScheduled};
+use schema::record::{Ceiling, Grant, Issuer, Record, ScheduledRow};
 use schema::rest::{
     AccountCredential, AccountCredentials, CredentialChangeKind, CredentialKind, ExportState, LinkedIdentity, Reauthentication,
     ScheduleMessage, ScheduledMessage, ScheduledState,
@@ -68,8 +68,8 @@ async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> 
         items.push((Item::Email(address), recovery.suspends(recovery.email)));
     }
     let scheduled = stored_messages(http, user).await?;
-    for message in scheduled.record.messages.into_iter().filter(|message| message.state == ScheduledState::Waiting) {
-        let is_suspended = recovery.suspends(scheduled.extra.grant(message.id));
+    for message in scheduled.messages.into_iter().filter(|message| message.state == ScheduledState::Waiting) {
+        let is_suspended = recovery.suspends(scheduled.grant(message.id));
         items.push((Item::Message(Box::new(message)), is_suspended));
     }
     let export = http.service::<Exports>()?.status(user).await?;
@@ -79,10 +79,10 @@ async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> 
     Ok(items)
 }
 
-async fn stored_messages(http: &Http, user: UserId) -> Result<StoredScheduled, Problem> {
+async fn stored_messages(http: &Http, user: UserId) -> Result<ScheduledRow, Problem> {
     let api = http.service::<Arc<ServerApi>>()?;
     let key = ScheduledRow { user, messages: Vec::new() }.key();
-    Ok(api.host.records().fetch::<StoredScheduled>(key).await?.map(|(row, _)| row).unwrap_or_default())
+    Ok(api.host.records().fetch::<ScheduledRow>(key).await?.map(|(row, _)| row).unwrap_or_default())
 }
 
 /// The user's scheduled messages that are suspended.
@@ -91,8 +91,8 @@ pub(crate) async fn suspended_messages(http: &Http, user: UserId) -> Result<Vec<
     if recovery.epoch == 0 {
         return Ok(Vec::new());
     }
-    let StoredScheduled { record, extra } = stored_messages(http, user).await?;
-    Ok(record.messages.iter().map(|message| message.id).filter(|id| recovery.suspends(extra.grant(*id))).collect())
+    let row = stored_messages(http, user).await?;
+    Ok(row.messages.iter().map(|message| message.id).filter(|id| recovery.suspends(row.grant(*id))).collect())
 }
 
 async fn find(http: &Http, user: UserId, id: &str) -> Result<(Item, bool), Problem> {

@@ -52,7 +52,7 @@ pub(super) async fn file(
     let host = Host::new(http.0.node.clone());
     let account = http.0.auth.user(author).await?.ok_or_else(tenants::no_user)?;
     let mut lines = vec![format!("{} (@{})", account.display, account.name)];
-    lines.extend(http.0.auth.settings_of(vec![author]).await?.into_iter().map(|settings| settings.status_text));
+    lines.extend(http.0.auth.current_settings(vec![author]).await?.into_iter().map(|settings| settings.status_text));
     let mut tenant = moderation.tenants.of_user(author).await?;
     let mut context_to = 0;
     if let Some(room) = request {
