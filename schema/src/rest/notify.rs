@@ -53,6 +53,9 @@ request_bodies! {
         /// The FCM registration token, or the APNs device token in hex.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         token: Option<String>,
+        /// FCM only. Android gets data messages, which the app displays itself, and which FCM does not collapse while the phone is offline.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        data_only: Option<bool>,
     }
     /// The keys of a Web Push subscription, in base64url.
     WebPushKeys { p256dh: String, auth: String }
@@ -121,29 +124,6 @@ request_bodies! {
         code: String,
         address: String,
     }
-}
-
-/// A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
-pub struct CreatePushSubscription {
-    /// `web` by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub provider: Option<PushProvider>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub endpoint: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub keys: Option<WebPushKeys>,
-    /// Unix time in milliseconds.
-    #[serde(default, rename = "expirationTime", skip_serializing_if = "Option::is_none")]
-    pub expiration_time: Option<u64>,
-    /// The FCM registration token, or the APNs device token in hex.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub token: Option<String>,
-    /// FCM only. Android gets data messages, which the app displays itself, and which FCM does not collapse while the phone is offline.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data_only: Option<bool>,
 }
 
 response_bodies! {

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::ApiKey;
-use crate::UserId;
 
 /// A kind of item that an operator's password reset, or disabling the account, suspends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
