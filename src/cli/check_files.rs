@@ -4,7 +4,6 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 use features::files::EncryptionReport;
-use hubbub_admin::command::AddedCommand;
 use hubbub_admin::maintenance::PlainFiles;
 use hubbub_admin::{AdminCommand, AdminResponse, client};
 use hubbub_backup::storage::{DIRECTORY, open_directory};
@@ -55,7 +54,7 @@ pub async fn check(connection: &AdminConnection, data_dir: &Path, allow_missing:
 
 /// `None` if the store is not encrypted, or the node's release does not know the command.
 async fn plain_files(connection: &AdminConnection) -> anyhow::Result<Option<PlainFiles>> {
-    match execute(connection, AddedCommand::PlainFiles {}).await {
+    match execute(connection, AdminCommand::PlainFiles {}).await {
         Err(error) if matches!(error.downcast_ref(), Some(client::Error::Io(_))) => {
             eprintln!("hubbub: cannot look for unencrypted files; the node may run an earlier version: {error:#}");
             Ok(None)
@@ -66,7 +65,7 @@ async fn plain_files(connection: &AdminConnection) -> anyhow::Result<Option<Plai
 
 pub async fn encrypt(connection: &AdminConnection, json: bool) -> anyhow::Result<()> {
     let spinner = spinner(connection);
-    let report: EncryptionReport = execute(connection, AddedCommand::EncryptFiles {}).await?;
+    let report: EncryptionReport = execute(connection, AdminCommand::EncryptFiles {}).await?;
     drop(spinner);
     output::print(&if json { format!("{}\n", json!(report)) } else { format!("files encrypted: {}\n", report.encrypted) });
     report.failed.iter().for_each(|(file, reason)| eprintln!("hubbub: file {file} is still unencrypted: {reason}"));

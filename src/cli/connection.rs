@@ -8,7 +8,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
 use hubbub_admin::api_keys::ApiKeyAdminCommand;
-use hubbub_admin::command::AddedCommand;
 use hubbub_admin::maintenance::Maintenance;
 use hubbub_admin::transfer::TransferCommand;
 use hubbub_admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
@@ -108,21 +107,6 @@ impl AdminConnection {
         .await
     }
 
-    pub async fn execute_added(&self, command: AddedCommand) -> anyhow::Result<AdminResponse> {
-        match self {
-            Self::Online(data_dir) => {
-                let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
-                Ok(running.call_added(&command).await?)
-            }
-            Self::Offline { handler, data_dir } => {
-                if !is_added_read(&command) {
-                    binding::record_offline_write(&*handler.handler.records, data_dir).await?;
-                }
-                Ok(handler.execute_added(command).await?)
-            }
-        }
-    }
-
     /// Starts an import or export and passes on its output until it ends.
     pub async fn transfer(&self, mut command: TransferCommand, mut output: impl FnMut(&[u8]) -> anyhow::Result<()>) -> anyhow::Result<()> {
         loop {
@@ -146,6 +130,9 @@ impl AdminConnection {
 
 /// Whether the command changes nothing that an earlier copy of the store would miss.
 fn is_read(command: &AdminCommand) -> bool {
+    if let AdminCommand::RepairRoom(request) = command {
+        return request.is_dry_run;
+    }
     matches!(
         command,
         AdminCommand::ListUsers { .. }
@@ -157,15 +144,11 @@ fn is_read(command: &AdminCommand) -> bool {
             | AdminCommand::CreateBackup(_)
             | AdminCommand::CheckFiles { .. }
             | AdminCommand::HealthNotes {}
+            | AdminCommand::UserApiKeys { .. }
+            | AdminCommand::MasterKeys { .. }
+            | AdminCommand::InvitationDeliveries { .. }
+            | AdminCommand::PlainFiles {}
+            | AdminCommand::EncryptFiles {}
             | AdminCommand::Transfer(TransferCommand::Export { .. } | TransferCommand::Read { .. } | TransferCommand::ListImports {})
     )
-}
-
-fn is_added_read(command: &AddedCommand) -> bool {
-    match command {
-        AddedCommand::RepairRoom(request) => request.is_dry_run,
-        AddedCommand::UserApiKeys { .. } | AddedCommand::MasterKeys { .. } | AddedCommand::InvitationDeliveries { .. } => true,
-        AddedCommand::PlainFiles {} | AddedCommand::EncryptFiles {} => true,
-        AddedCommand::KeepOnlyMasterKey { .. } | AddedCommand::QueueInvitations(_) | AddedCommand::ResumeOutbound {} => false,
-    }
 }

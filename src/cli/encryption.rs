@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use clap::Subcommand;
 use hubbub_admin::AdminCommand;
-use hubbub_admin::command::AddedCommand;
 use hubbub_config::{Encryption, Loaded};
 use serde_json::json;
 use store::encryption::keyring::{Fingerprints, MasterKey};
@@ -46,13 +45,13 @@ async fn add(connection: &AdminConnection, current: MasterKey, file: &Path, json
     let text = hubbub_credentials::read_text(file)?;
     let new = Encryption::parse_key(&text).with_context(|| file.display().to_string())?;
     connection.execute(AdminCommand::AddMasterKey { current, new }).await?;
-    let keys = execute::<Fingerprints>(connection, AddedCommand::MasterKeys { current: new }).await;
+    let keys = execute::<Fingerprints>(connection, AdminCommand::MasterKeys { current: new }).await;
     let added = keys.context("the key was added, but its fingerprint cannot be read")?.current;
     Ok(if json { format!("{}\n", json!({ "added": added })) } else { format!("added    {added}\ndone\n") })
 }
 
 async fn remove_others(connection: &AdminConnection, current: MasterKey, remove_newer: bool, json: bool) -> anyhow::Result<String> {
-    let keys: Fingerprints = execute(connection, AddedCommand::KeepOnlyMasterKey { current, remove_newer }).await?;
+    let keys: Fingerprints = execute(connection, AdminCommand::KeepOnlyMasterKey { current, remove_newer }).await?;
     let removed = [keys.older, keys.newer].concat();
     if json {
         return Ok(format!("{}\n", json!({ "kept": keys.current, "removed": removed })));

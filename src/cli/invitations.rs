@@ -6,9 +6,8 @@ use anyhow::{bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use features::notify::ClaimDelivery;
-use hubbub_admin::AdminResponse;
-use hubbub_admin::command::AddedCommand;
 use hubbub_admin::transfer::{Chunk, TransferCommand};
+use hubbub_admin::{AdminCommand, AdminResponse};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use schema::rest::{AuthorInvitation, AuthorInvitations, InviteAuthors};
 use serde::de::DeserializeOwned;
@@ -55,7 +54,7 @@ pub async fn run(connection: &AdminConnection, mut request: InviteAuthors, url: 
     let mut waiting = Vec::new();
     loop {
         let page: AuthorInvitations = if request.send {
-            execute(connection, AddedCommand::QueueInvitations(request.clone())).await?
+            execute(connection, AdminCommand::QueueInvitations(request.clone())).await?
         } else {
             import_actions::execute(connection, TransferCommand::InviteAuthors(request.clone())).await?
         };
@@ -92,7 +91,7 @@ async fn follow(connection: &AdminConnection, mut waiting: Vec<AuthorInvitation>
         for part in waiting.chunks(AUTHORS_PER_POLL) {
             tokio::time::sleep(POLL).await;
             let users = part.iter().map(|invitation| invitation.user).collect();
-            deliveries.extend(execute::<Vec<ClaimDelivery>>(connection, AddedCommand::InvitationDeliveries { users }).await?);
+            deliveries.extend(execute::<Vec<ClaimDelivery>>(connection, AdminCommand::InvitationDeliveries { users }).await?);
         }
         if deliveries.iter().any(|delivery| !delivery.queued) {
             progressed_at = Instant::now();
@@ -111,8 +110,8 @@ async fn follow(connection: &AdminConnection, mut waiting: Vec<AuthorInvitation>
     Ok(())
 }
 
-pub(super) async fn execute<T: DeserializeOwned>(connection: &AdminConnection, command: AddedCommand) -> anyhow::Result<T> {
-    let AdminResponse::Transfer(Chunk { data: Some(data), .. }) = connection.execute_added(command).await? else {
+pub(super) async fn execute<T: DeserializeOwned>(connection: &AdminConnection, command: AdminCommand) -> anyhow::Result<T> {
+    let AdminResponse::Transfer(Chunk { data: Some(data), .. }) = connection.execute(command).await? else {
         bail!("unexpected response; the node may run a different version")
     };
     Ok(serde_json::from_slice(&STANDARD.decode(data)?)?)

@@ -1,7 +1,7 @@
 //! `hubbub outbound`: ends the pause of `hubbub restore --pause-outbound`.
 
 use clap::Subcommand;
-use hubbub_admin::command::AddedCommand;
+use hubbub_admin::AdminCommand;
 use hubbub_config::Loaded;
 
 use super::connection::DataPolicy;
@@ -16,7 +16,7 @@ pub enum OutboundCommand {
 pub async fn run(command: OutboundCommand, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
     let OutboundCommand::Resume = command;
     let connection = super::connect_quietly(loaded, DataPolicy::MustExist).await?;
-    let response = connection.execute_added(AddedCommand::ResumeOutbound {}).await;
+    let response = connection.execute(AdminCommand::ResumeOutbound {}).await;
     connection.close().await?;
     output::print_response(&response?, None, json);
     Ok(())

@@ -2,7 +2,6 @@
 
 use anyhow::{Context, bail};
 use hubbub_admin::api_keys::ApiKeyAdminCommand;
-use hubbub_admin::command::AddedCommand;
 use hubbub_admin::{AdminCommand, AdminResponse};
 use hubbub_config::Loaded;
 
@@ -28,7 +27,7 @@ pub async fn run(command: UserCommand, loaded: &Loaded, json: bool) -> anyhow::R
 
 /// Runs last, when the user's sessions can create no more keys. It prints to stderr, so that stdout holds only the command's result.
 async fn review_keys(connection: &AdminConnection, name: String, revokes: bool) -> anyhow::Result<()> {
-    let keys = match connection.execute_added(AddedCommand::UserApiKeys { name }).await {
+    let keys = match connection.execute(AdminCommand::UserApiKeys { name }).await {
         Ok(AdminResponse::ApiKeys { keys }) => keys,
         Ok(_) => bail!("the node sent an unexpected response"),
         Err(error) if revokes => return Err(error.context("the account was changed, but its API keys were not revoked")),

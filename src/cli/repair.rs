@@ -7,8 +7,7 @@ use std::time::{Duration, Instant};
 use actors::node::{RepairRequest, RepairStatus};
 use actors::recovery::{RepairReport, ResumeOptions, ResumeWork, Resumed, Resumption};
 use anyhow::{Context, bail, ensure};
-use hubbub_admin::client;
-use hubbub_admin::command::AddedCommand;
+use hubbub_admin::{AdminCommand, client};
 use hubbub_config::{Backend, Config};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use schema::RoomId;
@@ -181,7 +180,7 @@ pub async fn repair_room(connection: &AdminConnection, room: RoomId, is_dry_run:
     let request = RepairRequest { room, id: Uuid::now_v7(), is_dry_run };
     let bar = progress_bar()?.with_message("reading history");
     let (report, unlisted_ranges) = loop {
-        match invitations::execute(connection, AddedCommand::RepairRoom(request)).await? {
+        match invitations::execute(connection, AdminCommand::RepairRoom(request)).await? {
             RepairStatus::Running { checked, events } => {
                 bar.set_length(events);
                 bar.set_position(checked);

@@ -32,7 +32,14 @@ impl Entry {
             | AdminCommand::ExportLines { after: 1.., .. } => {
                 return None;
             }
-            AdminCommand::ErasureReceipt { .. } => return None,
+            AdminCommand::ErasureReceipt { .. }
+            | AdminCommand::UserApiKeys { .. }
+            | AdminCommand::MasterKeys { .. }
+            | AdminCommand::InvitationDeliveries { .. } => return None,
+            // The command is repeated to poll the repair's status.
+            AdminCommand::RepairRoom(_) => return None,
+            AdminCommand::KeepOnlyMasterKey { .. } => "remove_other_master_keys".to_owned(),
+            AdminCommand::QueueInvitations(_) => "invite_authors".to_owned(),
             AdminCommand::ApiKey(ApiKeyAdminCommand::List) => return None,
             AdminCommand::ApiKey(ApiKeyAdminCommand::CreateLimited(_)) => "api_key.create".to_owned(),
             AdminCommand::ApiKey(command) => format!("api_key.{}", variant_name(command)?.to_lowercase()),
@@ -62,11 +69,6 @@ impl Entry {
             _ => None,
         };
         Some(Self { action: format!("cli.{action}"), targets: target.into_iter().collect() })
-    }
-
-    /// For a command that `AdminCommand` has no equivalent of.
-    pub(crate) fn named(action: &str) -> Self {
-        Self { action: format!("cli.{action}"), targets: Vec::new() }
     }
 
     pub async fn record(mut self, handler: &AdminHandler, response: &AdminResponse) {

@@ -12,7 +12,6 @@ use hyper_util::rt::TokioIo;
 use tokio::net::UnixStream;
 use tokio::task::JoinHandle;
 
-use super::command::AddedCommand;
 use super::{AdminCommand, AdminResponse, Refused, socket};
 
 const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -75,17 +74,9 @@ impl AdminClient {
         Ok(client)
     }
 
-    pub async fn call(self, command: &AdminCommand) -> Result<AdminResponse, Error> {
-        self.send(serde_json::to_vec(command)).await
-    }
-
-    pub async fn call_added(self, command: &AddedCommand) -> Result<AdminResponse, Error> {
-        self.send(serde_json::to_vec(command)).await
-    }
-
-    async fn send(mut self, command: serde_json::Result<Vec<u8>>) -> Result<AdminResponse, Error> {
+    pub async fn call(mut self, command: &AdminCommand) -> Result<AdminResponse, Error> {
         let broken = |error: &dyn std::fmt::Display| Error::Io(error.to_string());
-        let body = command.map_err(|error| broken(&error))?;
+        let body = serde_json::to_vec(command).map_err(|error| broken(&error))?;
         let request = Request::post(socket::PATH)
             .header(header::HOST, "localhost")
             .header(header::CONTENT_TYPE, "application/json")

@@ -124,24 +124,27 @@ pub enum AdminCommand {
         subject: TraceSubject,
         minutes: u32,
     },
-}
-
-/// The commands that 0.3.0 lacks. They are tagged like `AdminCommand`. The audit log omits those that only read.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum AddedCommand {
     /// Returns the active API keys that the user created.
-    UserApiKeys { name: String },
+    UserApiKeys {
+        name: String,
+    },
     /// Starts or polls the repair of a room. The response is its status, as a single chunk.
     RepairRoom(actors::node::RepairRequest),
     /// Returns the fingerprints of the master keys, as a single chunk.
-    MasterKeys { current: [u8; 32] },
+    MasterKeys {
+        current: [u8; 32],
+    },
     /// Like `RemoveOtherMasterKeys`. Returns the fingerprints of the keys that the store had, as a single chunk.
-    KeepOnlyMasterKey { current: [u8; 32], remove_newer: bool },
+    KeepOnlyMasterKey {
+        current: [u8; 32],
+        remove_newer: bool,
+    },
     /// Like `TransferCommand::InviteAuthors`, without waiting for the e-mails. The response is a single chunk.
     QueueInvitations(schema::rest::InviteAuthors),
     /// Returns the state of these authors' e-mails, as a single chunk.
-    InvitationDeliveries { users: Vec<UserId> },
+    InvitationDeliveries {
+        users: Vec<UserId>,
+    },
     /// Ends the pause of `hubbub restore --pause-outbound`, if there is one.
     ResumeOutbound {},
     /// Counts the unencrypted files in the node's file storage. The response is a single chunk, `null` unless the store is encrypted.

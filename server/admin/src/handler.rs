@@ -19,8 +19,8 @@ use store::Records;
 use store::encryption::keyring;
 use uuid::Uuid;
 
-use super::command::{AddedCommand, RoomEntry, TraceSubject, UserEntry};
-use super::transfer::{Chunk, TransferCommand, Transfers, chunk_of};
+use super::command::{RoomEntry, TraceSubject, UserEntry};
+use super::transfer::{Chunk, Transfers, chunk_of};
 use super::{AdminCommand, AdminResponse, Refused, users};
 use crate::cluster::{ClusterHandle, command};
 use crate::import::export;
@@ -49,10 +49,6 @@ pub struct AdminHandler {
 /// A target for admin socket commands. `execute_command` executes one.
 pub trait ExecuteCommand: Clone + Send + Sync + 'static {
     fn execute_command(&self, command: AdminCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send;
-
-    fn execute_added(&self, _command: AddedCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send {
-        std::future::ready(Err(Refused::new(ErrorCode::BadRequest, "this command requires a node")))
-    }
 }
 
 pub fn set_log_level(level: &str) -> Result<AdminResponse, Refused> {
@@ -68,43 +64,6 @@ impl ExecuteCommand for AdminHandler {
             entry.record(self, &response).await;
         }
         Ok(response)
-    }
-
-    async fn execute_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
-        match command {
-            AddedCommand::UserApiKeys { name } => {
-                let keys = ApiKeys::new(Registry::new(features::Host::new(self.node.clone())));
-                Ok(AdminResponse::ApiKeys { keys: self.auth.api_keys_of(self.find_user(&name).await?, &keys).await? })
-            }
-            AddedCommand::RepairRoom(request) => Ok(super::repair::poll(&self.node, request).await),
-            AddedCommand::MasterKeys { current } => {
-                Ok(AdminResponse::Transfer(chunk_of(&keyring::fingerprints(&*self.records, &current).await?)))
-            }
-            AddedCommand::KeepOnlyMasterKey { current, remove_newer } => {
-                let response = AdminResponse::Transfer(chunk_of(&keyring::keep_only(&*self.records, &current, remove_newer).await?));
-                if let Some(entry) = super::audit::Entry::for_command(self, &AdminCommand::RemoveOtherMasterKeys { current }).await {
-                    entry.record(self, &response).await;
-                }
-                Ok(response)
-            }
-            AddedCommand::QueueInvitations(request) => {
-                let response = transfer_response(self.transfer_service()?.queue_invitations(&request).boxed().await)?;
-                let audited = AdminCommand::Transfer(TransferCommand::InviteAuthors(request));
-                if let Some(entry) = super::audit::Entry::for_command(self, &audited).await {
-                    entry.record(self, &response).await;
-                }
-                Ok(response)
-            }
-            AddedCommand::InvitationDeliveries { users } => transfer_response(self.transfer_service()?.deliveries(&users).await),
-            AddedCommand::ResumeOutbound {} => {
-                store::outbound_pause::resume(&*self.records).await?;
-                super::audit::Entry::named("resume_outbound").record(self, &AdminResponse::Done {}).await;
-                Ok(AdminResponse::Done {})
-            }
-            AddedCommand::PlainFiles {} | AddedCommand::EncryptFiles {} => {
-                Err(Refused::new(ErrorCode::BadRequest, "this command is available only on the admin socket and the command line"))
-            }
-        }
     }
 }
 
@@ -160,6 +119,25 @@ impl AdminHandler {
             }
             AdminCommand::ApiKey(command) => super::api_keys::execute(&self.auth, &self.node, command).await,
             AdminCommand::Transfer(command) => transfer_response(self.transfer_service()?.execute(command).await),
+            AdminCommand::UserApiKeys { name } => {
+                let keys = ApiKeys::new(Registry::new(features::Host::new(self.node.clone())));
+                Ok(AdminResponse::ApiKeys { keys: self.auth.api_keys_of(self.find_user(&name).await?, &keys).await? })
+            }
+            AdminCommand::RepairRoom(request) => Ok(super::repair::poll(&self.node, request).await),
+            AdminCommand::MasterKeys { current } => {
+                Ok(AdminResponse::Transfer(chunk_of(&keyring::fingerprints(&*self.records, &current).await?)))
+            }
+            AdminCommand::KeepOnlyMasterKey { current, remove_newer } => {
+                Ok(AdminResponse::Transfer(chunk_of(&keyring::keep_only(&*self.records, &current, remove_newer).await?)))
+            }
+            AdminCommand::QueueInvitations(request) => {
+                transfer_response(self.transfer_service()?.queue_invitations(&request).boxed().await)
+            }
+            AdminCommand::InvitationDeliveries { users } => transfer_response(self.transfer_service()?.deliveries(&users).await),
+            AdminCommand::ResumeOutbound {} => {
+                store::outbound_pause::resume(&*self.records).await?;
+                Ok(AdminResponse::Done {})
+            }
             AdminCommand::ListRoomsPage { cursor } => {
                 let (rooms, next) = self.room_page(cursor).await?;
                 Ok(AdminResponse::RoomPage { rooms, next })
@@ -174,7 +152,11 @@ impl AdminHandler {
                 Ok(AdminResponse::ExportedLines { lines: export::lines(&page, &names), to: page.to, head: page.head })
             }
             AdminCommand::CreateRoom { owner, kind, settings, members } => self.create_room(&owner, kind, settings, members).await,
-            AdminCommand::CreateBackup(_) | AdminCommand::CheckFiles { .. } | AdminCommand::HealthNotes {} => {
+            AdminCommand::CreateBackup(_)
+            | AdminCommand::CheckFiles { .. }
+            | AdminCommand::HealthNotes {}
+            | AdminCommand::PlainFiles {}
+            | AdminCommand::EncryptFiles {} => {
                 Err(Refused::new(ErrorCode::BadRequest, "this command is available only on the admin socket and the command line"))
             }
             AdminCommand::SetLogLevel { level } => set_log_level(&level),

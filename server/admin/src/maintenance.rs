@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use store::Records;
 use uuid::Uuid;
 
-use super::command::AddedCommand;
 use super::transfer::chunk_of;
 use super::{AdminCommand, AdminResponse, ExecuteCommand, Refused};
 
@@ -85,21 +84,18 @@ impl<H: ExecuteCommand> ExecuteCommand for Maintenance<H> {
             (AdminCommand::CheckFiles { allow_missing }, Some(files)) => {
                 files.run(allow_missing).boxed().await.map(AdminResponse::FilesChecked).map_err(refused)
             }
+            (AdminCommand::PlainFiles {}, Some(files)) => {
+                Ok(AdminResponse::Transfer(chunk_of(&files.plain_files().boxed().await.map_err(refused)?)))
+            }
+            (AdminCommand::EncryptFiles {}, Some(files)) => {
+                Ok(AdminResponse::Transfer(chunk_of(&files.encrypt().boxed().await.map_err(refused)?)))
+            }
             (AdminCommand::HealthNotes {}, _) => {
                 let report = self.health.ready();
                 Ok(AdminResponse::HealthNotes { notes: [report.failing, report.notes].concat() })
             }
             (command, _) => self.handler.execute_command(command).await,
         }
-    }
-
-    async fn execute_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
-        let chunk = match (command, &self.files) {
-            (AddedCommand::PlainFiles {}, Some(files)) => chunk_of(&files.plain_files().boxed().await.map_err(refused)?),
-            (AddedCommand::EncryptFiles {}, Some(files)) => chunk_of(&files.encrypt().boxed().await.map_err(refused)?),
-            (command, _) => return self.handler.execute_added(command).await,
-        };
-        Ok(AdminResponse::Transfer(chunk))
     }
 }
 

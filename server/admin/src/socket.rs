@@ -13,7 +13,6 @@ use axum::routing::post;
 use axum::{Json, Router};
 use tokio::net::UnixListener;
 
-use super::command::AddedCommand;
 use super::{AdminCommand, ExecuteCommand};
 
 const DIRECTORY: &str = "admin";
@@ -47,12 +46,11 @@ pub async fn serve<D: ExecuteCommand>(listener: UnixListener, handler: D) -> io:
 }
 
 async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, body: Bytes) -> Response {
-    let result = match (Json::<AdminCommand>::from_bytes(&body), Json::<AddedCommand>::from_bytes(&body)) {
-        (Ok(Json(command)), _) => handler.execute_command(command).await,
-        (_, Ok(Json(command))) => handler.execute_added(command).await,
-        (Err(rejection), _) => return rejection.into_response(),
+    let Json(command) = match Json::<AdminCommand>::from_bytes(&body) {
+        Ok(command) => command,
+        Err(rejection) => return rejection.into_response(),
     };
-    match result {
+    match handler.execute_command(command).await {
         Ok(response) => Json(response).into_response(),
         Err(refused) => (StatusCode::BAD_REQUEST, Json(refused)).into_response(),
     }
