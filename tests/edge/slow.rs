@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use actors::worker_queue::{EncodedEvent, EncodedPage, WorkerCommand};
+use actors::history::EncodedPage;
+use actors::worker_queue::{EncodedEvent, WorkerCommand};
 use hubbub_config::limits::Limits;
 use hubbub_edge::WorkerEvent;
 use schema::client::History;

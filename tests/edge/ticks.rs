@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use actors::history::EncodedPage;
 use actors::trace::{self, Tracer};
-use actors::worker_queue::{EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
 use hubbub_config::limits::Limits;
 use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::rest::Page;

@@ -19,6 +19,5 @@ mod viewers;
 pub mod worker_queue;
 pub(crate) mod write_buffer;
 
-pub use crate::history::room_state;
 pub use service::{Delivery, unavailable};
 pub use viewers::ViewerRequest;

@@ -18,7 +18,7 @@ use schema::{CloseCode, ConnectionId, Event, IntegrationId, RoomId, ServerEvent,
 use tokio::sync::mpsc;
 
 pub use super::routed_receipts::RoutedReceipts;
-pub use crate::history::EncodedPage;
+use crate::history::EncodedPage;
 use crate::telemetry::trace::WriteTrace;
 
 /// A server event shared by many connections and encoded at most once per wire format.

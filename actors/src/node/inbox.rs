@@ -12,8 +12,7 @@ use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use store::code_of;
 
 use super::Node;
-use crate::delivery::room_state;
-use crate::history::{AnnotatedMessages, Counted, OverBudget, PageStart, ScanBudget, Unread, View, empty_if_damaged};
+use crate::history::{AnnotatedMessages, Counted, OverBudget, PageStart, ScanBudget, Unread, View, empty_if_damaged, room_state};
 use crate::limits::shed::Class;
 
 /// The rooms that one request tests against its filters. After that the page is returned short.

@@ -17,9 +17,9 @@ use store::code_of;
 
 use super::Node;
 use crate::delivery::presence::ANY_ROOM;
-use crate::delivery::{room_state, stored_receipts};
-use crate::history::EncodedPage;
+use crate::delivery::stored_receipts;
 use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged, presence_rooms};
+use crate::history::{EncodedPage, room_state};
 use crate::limits::shed::Class;
 use crate::restrictions::{Concealed, RestrictionSource};
 

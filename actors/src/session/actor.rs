@@ -17,8 +17,8 @@ use super::core::{Attachment, Core, Effect, Input, SessionRoom};
 use super::load;
 use super::pending_response::PendingResponse;
 use super::unsaved::Unsaved;
-pub use crate::delivery::room_state;
 use crate::delivery::unavailable;
+use crate::history::room_state;
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 

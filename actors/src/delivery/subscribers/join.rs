@@ -8,9 +8,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::replay::{Replay, ReplayBudget};
 use super::{DeferredRoom, Entry, Subscribers};
-use crate::delivery::room_state;
 use crate::delivery::worker_queue::WorkerCommand;
-use crate::history::{Reader, View};
+use crate::history::{Reader, View, room_state};
 
 /// How long a join waits for the local broadcast head to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);

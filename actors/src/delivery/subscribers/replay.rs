@@ -8,8 +8,7 @@ use schema::{Event, ServerEvent, UserId, limits};
 
 use super::deferred::DeferredRoom;
 use super::join::PendingJoin;
-use crate::delivery::room_state;
-use crate::history::{Confirmation, Reader, View};
+use crate::history::{Confirmation, Reader, View, room_state};
 
 /// A busy room may advance during every read. The rest then becomes a gap.
 const READS_MAX: usize = 4;

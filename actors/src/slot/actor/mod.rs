@@ -18,7 +18,7 @@ use schema::timing::Backoff;
 use schema::{ErrorCode, RoomId, SlotId, UserId};
 use tokio::sync::{oneshot, watch};
 
-pub use crate::journal::SlotMessage;
+use crate::journal::SlotMessage;
 use crate::journal::budget::Reservation;
 use crate::journal::core::{Core, Effect, Input, TailLimits};
 use crate::slot::SlotContext;

@@ -3,7 +3,8 @@
 use std::cell::OnceCell;
 use std::rc::Rc;
 
-use actors::worker_queue::{EncodedEvent, EncodedPage};
+use actors::history::EncodedPage;
+use actors::worker_queue::EncodedEvent;
 use bytes::Bytes;
 use schema::limits::{EVENTS_LEVEL, LEVEL};
 use schema::placeholder::page_for_level;

@@ -2,8 +2,9 @@
 //!
 //! A room's batches are merged as long as no subscription changes between them.
 
+use actors::history::EncodedPage;
 use actors::trace::WriteTrace;
-use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{Drain, EncodedEvent, ViewerCommand, WorkerCommand};
 use schema::hash::FastMap;
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
