@@ -1,6 +1,6 @@
-//! Pure. The frame codec: a four-byte big-endian length, followed by the frame in MessagePack.
+//! Pure. Encodes and decodes frames, as MessagePack behind a length prefix.
 
-use bytes::{Buf, BytesMut};
+use schema::wire::framing::{self, Splitter, TooLong};
 use schema::wire::{from_msgpack, to_msgpack};
 
 use super::frame::Frame;
@@ -9,9 +9,6 @@ use super::frame::Frame;
 pub const FRAME_BYTES_MAX: usize = 1 << 20;
 /// The maximum size of a body. It leaves room for the frame's other fields.
 pub const BODY_BYTES_MAX: usize = FRAME_BYTES_MAX - 256;
-const LENGTH_BYTES: usize = 4;
-/// An empty decoder releases a buffer that is larger than this.
-const RETAINED_BYTES_MAX: usize = 64 << 10;
 
 /// A protocol violation by the peer. The connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,36 +26,24 @@ pub enum FrameError {
 pub fn encode(frame: &Frame, buffer: &mut Vec<u8>) {
     let bytes = to_msgpack(frame);
     debug_assert!(bytes.len() <= FRAME_BYTES_MAX, "body sizes are checked before they are queued");
-    buffer.extend_from_slice(&(bytes.len() as u32).to_be_bytes());
-    buffer.extend_from_slice(&bytes);
+    framing::write(&bytes, buffer);
 }
 
 /// Splits a byte stream into frames.
 #[derive(Default)]
 pub struct Decoder {
-    bytes: BytesMut,
+    splitter: Splitter,
 }
 
 impl Decoder {
     pub fn push(&mut self, bytes: &[u8]) {
-        self.bytes.extend_from_slice(bytes);
+        self.splitter.push(bytes);
     }
 
     /// Returns the next frame, or `None` if it is incomplete. After an error the rest of the stream is unusable.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, FrameError> {
-        let Some(length) = self.bytes.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
-        let length = u32::from_be_bytes(*length) as usize;
-        if length > FRAME_BYTES_MAX {
-            return Err(FrameError::TooLong(length));
-        }
-        if self.bytes.len() < LENGTH_BYTES + length {
-            return Ok(None);
-        }
-        self.bytes.advance(LENGTH_BYTES);
-        let frame = self.bytes.split_to(length);
-        if self.bytes.is_empty() && self.bytes.capacity() > RETAINED_BYTES_MAX {
-            self.bytes = BytesMut::new();
-        }
+        let frame = self.splitter.next_frame(FRAME_BYTES_MAX).map_err(|TooLong(length)| FrameError::TooLong(length))?;
+        let Some(frame) = frame else { return Ok(None) };
         from_msgpack(&frame).map(Some).map_err(|error| FrameError::Malformed(error.0))
     }
 }

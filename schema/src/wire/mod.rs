@@ -2,6 +2,7 @@
 
 mod decode;
 mod decoders;
+pub mod framing;
 mod json;
 mod msgpack;
 mod page;

@@ -1,6 +1,6 @@
-//! Pure. Encodes and decodes frames: a four-byte big-endian length, then the frame in MessagePack.
+//! Pure. Encodes and decodes frames, as MessagePack behind a length prefix.
 
-use bytes::{Buf, BytesMut};
+use schema::wire::framing::{self, Splitter, TooLong};
 use schema::wire::{from_msgpack, to_msgpack};
 
 use super::frame::Frame;
@@ -10,9 +10,6 @@ use crate::op::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 pub const FRAME_BYTES_MAX: usize = VALUE_BYTES_MAX + KEY_BYTES_MAX + (64 << 10);
 /// The frame size limit before the peer has authenticated.
 pub const HANDSHAKE_BYTES_MAX: usize = 1024;
-const LENGTH_BYTES: usize = 4;
-/// The buffer capacity that an empty decoder may keep.
-const IDLE_CAPACITY_MAX: usize = 64 << 10;
 
 /// The peer violated the protocol, so the connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -32,25 +29,24 @@ pub enum FrameError {
 pub fn encode(frame: &Frame, to: &mut Vec<u8>) {
     let bytes = to_msgpack(frame);
     debug_assert!(bytes.len() <= FRAME_BYTES_MAX, "frame contents are limited when a call is accepted");
-    to.extend_from_slice(&(bytes.len() as u32).to_be_bytes());
-    to.extend_from_slice(&bytes);
+    framing::write(&bytes, to);
 }
 
 /// Assembles frames from a byte stream.
 pub struct Decoder {
-    bytes: BytesMut,
+    splitter: Splitter,
     frame_bytes_max: usize,
 }
 
 impl Default for Decoder {
     fn default() -> Self {
-        Self { bytes: BytesMut::new(), frame_bytes_max: HANDSHAKE_BYTES_MAX }
+        Self { splitter: Splitter::default(), frame_bytes_max: HANDSHAKE_BYTES_MAX }
     }
 }
 
 impl Decoder {
     pub fn push(&mut self, bytes: &[u8]) {
-        self.bytes.extend_from_slice(bytes);
+        self.splitter.push(bytes);
     }
 
     /// Allows full-size frames. Call this once the peer has authenticated.
@@ -60,19 +56,8 @@ impl Decoder {
 
     /// Returns the next frame, or `None` if it is incomplete. After an error the rest of the stream is unusable.
     pub fn frame(&mut self) -> Result<Option<Frame>, FrameError> {
-        let Some(length) = self.bytes.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
-        let length = u32::from_be_bytes(*length) as usize;
-        if length > self.frame_bytes_max {
-            return Err(FrameError::TooLong(length));
-        }
-        if self.bytes.len() < LENGTH_BYTES + length {
-            return Ok(None);
-        }
-        self.bytes.advance(LENGTH_BYTES);
-        let frame = self.bytes.split_to(length);
-        if self.bytes.is_empty() && self.bytes.capacity() > IDLE_CAPACITY_MAX {
-            self.bytes = BytesMut::new();
-        }
+        let frame = self.splitter.next_frame(self.frame_bytes_max).map_err(|TooLong(length)| FrameError::TooLong(length))?;
+        let Some(frame) = frame else { return Ok(None) };
         from_msgpack(&frame).map(Some).map_err(|error| FrameError::Malformed(error.0))
     }
 }
