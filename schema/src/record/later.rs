@@ -35,7 +35,7 @@ pub struct ScheduledRow {
     /// In the order in which they are sent.
     pub messages: Vec<ScheduledMessage>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub grants: Vec<(crate::ScheduledId, super::Grant)>,
+    pub grants: Vec<(crate::id::ScheduledId, super::Grant)>,
 }
 
 impl Record for ScheduledRow {
