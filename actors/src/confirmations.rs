@@ -13,7 +13,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use futures_util::future::join_all;
 use schema::Event;
-use schema::peer::{ExtraRequest, ExtraResponse};
+use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::{Key, Record, Table};
 use serde::{Deserialize, Serialize};
 use store::locks::NodeMutex;
@@ -183,9 +183,9 @@ impl Confirmations {
 
     /// Returns `part` if `owner` did not confirm it.
     async fn request_confirmation(&self, owner: NodeId, part: UnconfirmedChanges) -> Option<UnconfirmedChanges> {
-        let request = ExtraRequest::ConfirmChanges { changes: part.changes.clone(), slots: part.slots.iter().copied().collect() };
-        let response = tokio::time::timeout(CONFIRM_TIMEOUT, self.env.peers.rpc_extra(owner, &request)).await;
-        (!matches!(response, Ok(Some(ExtraResponse::ConfirmChanges {})))).then_some(part)
+        let request = PeerRequest::ConfirmChanges { changes: part.changes.clone(), slots: part.slots.iter().copied().collect() };
+        let response = tokio::time::timeout(CONFIRM_TIMEOUT, self.env.peers.rpc(owner, &request)).await;
+        (!matches!(response, Ok(Some(PeerResponse::ConfirmChanges {})))).then_some(part)
     }
 
     /// The write is conditional, so that one which timed out cannot undo a later one.

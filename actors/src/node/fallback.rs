@@ -2,7 +2,7 @@
 
 use cluster::NodeId;
 use futures_util::future::BoxFuture;
-use schema::peer::{ExtraRequest, ExtraResponse, FallbackRequest, FallbackResponse};
+use schema::peer::{FallbackRequest, FallbackResponse, PeerRequest, PeerResponse};
 
 use super::Node;
 
@@ -17,13 +17,8 @@ impl Node {
 
     /// Returns `None` if `node` does not answer. The request may then have been applied.
     pub async fn forward_fallback_request(&self, node: u64, stream: String, request: FallbackRequest) -> Option<FallbackResponse> {
-        let peers = &self.services.env.peers;
-        let is_waiting = matches!(request, FallbackRequest::Wait { .. });
-        let request = ExtraRequest::Fallback { stream, request };
-        let response =
-            if is_waiting { peers.rpc_waiting(NodeId(node), &request).await } else { peers.rpc_extra(NodeId(node), &request).await };
-        match response? {
-            ExtraResponse::Fallback { response } => Some(response),
+        match self.services.env.peers.rpc(NodeId(node), &PeerRequest::Fallback { stream, request }).await? {
+            PeerResponse::Fallback { response } => Some(response),
             _ => None,
         }
     }

@@ -8,12 +8,12 @@ use cluster::link::ReceivedMessage;
 use schema::ClientEvent;
 use schema::draft::Precondition;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse, Position, UserChange};
-use schema::wire::{DecodeError, from_msgpack, to_msgpack};
+use schema::wire::{DecodeError, to_msgpack};
 use tokio::time::Instant;
 
-use super::{extra, messages, resync, rpc};
+use super::{messages, resync, rpc};
 use crate::remote::Inbound;
-use crate::routing::{LinkEvent, PeerReceiver, is_batch};
+use crate::routing::{LinkEvent, PeerReceiver};
 use crate::telemetry::metrics::metrics;
 
 impl PeerReceiver for Inbound {
@@ -27,12 +27,6 @@ impl PeerReceiver for Inbound {
 
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
-        // Most frames are batches, and the other decoder would build an error message for each.
-        LinkEvent::Message(frame) if is_batch(&frame.body) => {
-            ctx.env.peers.recovery.record_work_from(frame.from.node, Duration::ZERO);
-            dispatch_extra(ctx, &frame).unwrap_or_else(|error| report_undecodable(frame.from.node, &error));
-            ctx.env.peers.count_received(frame.from.node, frame.body.len());
-        }
         LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
             Ok(PeerMessage::Begin { .. }) => match Position::from_begin(&frame.body) {
                 Some(position) => resync::on_link_session_started(ctx, frame.from.node, position),
@@ -41,8 +35,7 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
             message => {
                 let from = frame.from.node;
                 let bytes = frame.body.len();
-                // Two late nodes must not keep each other reporting through their notices and acknowledgements.
-                if message.as_ref().is_ok_and(|message| !matches!(message, PeerMessage::Notice { .. })) {
+                if message.as_ref().is_ok_and(is_work) {
                     ctx.env.peers.recovery.record_work_from(from, Duration::ZERO);
                 }
                 dispatch_message(ctx, frame, message);
@@ -58,18 +51,13 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
                     return;
                 }
                 let response = match PeerRequest::from_msgpack(&frame.body) {
-                    Ok(request) => to_msgpack(&rpc::handle_request(&ctx, frame.from.node, frame.table, request).await),
-                    Err(error) => match from_msgpack(&frame.body) {
-                        Ok(request) => {
-                            to_msgpack(&extra::handle_request(&ctx, frame.from.node, frame.table, frame.deadline, request).await)
-                        }
-                        Err(_) => {
-                            report_undecodable(frame.from.node, &error);
-                            to_msgpack(&PeerResponse::Unavailable)
-                        }
-                    },
+                    Ok(request) => rpc::handle_request(&ctx, frame.from.node, frame.table, frame.deadline, request).await,
+                    Err(error) => {
+                        report_undecodable(frame.from.node, &error);
+                        PeerResponse::Unavailable
+                    }
                 };
-                frame.respond(Ok(response), ctx.env.ring.version());
+                frame.respond(Ok(to_msgpack(&response)), ctx.env.ring.version());
             });
         }
         LinkEvent::OutboundUp(node) => resync::on_link_up(ctx, node),
@@ -94,12 +82,20 @@ fn dispatch_message(ctx: &Arc<Inbound>, frame: ReceivedMessage, message: Result<
             ctx.sessions.handle_client_event(user, connection, event, is_beyond_head, Precondition::from_peer(&frame.body));
         }
         Ok(message) => messages::handle_message(ctx, frame.from.node, frame.table, message),
-        Err(error) => dispatch_extra(ctx, &frame).unwrap_or_else(|_| report_undecodable(frame.from.node, &error)),
+        Err(error) => report_undecodable(frame.from.node, &error),
     }
 }
 
-fn dispatch_extra(ctx: &Arc<Inbound>, frame: &ReceivedMessage) -> Result<(), DecodeError> {
-    from_msgpack(&frame.body).map(|message| extra::handle_message(ctx, frame.from.node, frame.table, message))
+/// Two late nodes must not keep each other reporting through their notices and acknowledgements.
+fn is_work(message: &PeerMessage) -> bool {
+    !matches!(
+        message,
+        PeerMessage::Notice { .. }
+            | PeerMessage::Received { .. }
+            | PeerMessage::Renew { .. }
+            | PeerMessage::MuteCounts { .. }
+            | PeerMessage::UnmuteCounts { .. }
+    )
 }
 
 fn report_undecodable(node: NodeId, error: &DecodeError) {

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Work;
-use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange};
+use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange, UserFilter};
 use schema::server::UserStatus;
 use schema::timing::Backoff;
 use schema::{RoomId, ServerEvent};
 
 use super::maintenance::LATE_NOTICE;
-use super::{rescan, resubscriptions};
+use super::{rescan, resubscriptions, resync};
 use crate::delivery::subscribers::{PRESSURE_NOTICE, Resubscription, SubscribeRequest};
 use crate::remote::Inbound;
 use crate::room::Request;
@@ -121,6 +121,14 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         }
         PeerMessage::Viewers { room, count } => ctx.relay.set_remote_viewers(room, (from, table), count),
         PeerMessage::EndViewing { user, scope } => subscribers.end_viewing(user, scope),
+        PeerMessage::Batch { messages } => messages.into_iter().for_each(|message| handle_message(ctx, from, table, message)),
+        PeerMessage::MuteCounts { rooms, members } => {
+            let members = members.into_iter().chain(std::iter::repeat(UserFilter::EVERYONE));
+            rooms.into_iter().zip(members).for_each(|(room, members)| subscribers.handle_mute(room, from, members));
+        }
+        PeerMessage::UnmuteCounts { room } => subscribers.handle_unmute(room, from),
+        PeerMessage::Received { process, through } => ctx.env.peers.ledger(from, |ledger, _| ledger.on_acknowledged(process, through)),
+        PeerMessage::Renew { topics } => resync::renew(ctx, from, topics),
         PeerMessage::Revoked { user, login } => ctx.handle_revoked(user, login),
     }
 }

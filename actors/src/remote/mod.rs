@@ -2,7 +2,6 @@
 
 mod dispatch;
 mod early;
-mod extra;
 mod maintenance;
 mod messages;
 mod reattach;

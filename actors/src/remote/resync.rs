@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::{NodeId, Table};
-use schema::peer::{ExtraMessage, PeerMessage, Position, Topic};
+use schema::peer::{PeerMessage, Position, Topic};
 use schema::{ConnectionId, RoomId, SlotId, UserId};
 use tokio::time::Instant;
 
@@ -63,7 +63,7 @@ fn resync_peer(ctx: &Inbound, node: NodeId) {
     ctx.delivery.fail_forwarded(|requests, _| requests.take_sent_to(node));
     let Some((own, peers)) = ctx.env.peers.ledger(node, Ledger::take_due) else { return };
     for topics in peers.chunks(CHANGES_MAX) {
-        ctx.env.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() });
+        ctx.env.peers.send(node, &PeerMessage::Renew { topics: topics.to_vec() });
     }
     renew(ctx, node, own);
     on_new_route(ctx, |slot| ctx.env.ring.placement(slot).owner == node);

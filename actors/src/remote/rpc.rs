@@ -5,14 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::peer::{PeerRequest, PeerResponse};
+use schema::peer::{FallbackResponse, PeerRequest, PeerResponse, RoomJoin};
 use schema::{Event, RoomId, SlotId, UserId};
 use tokio::time::Instant;
 
+use super::rescan;
 use crate::history::{ALL_MESSAGES, Confirmation, Reader};
 use crate::journal::Tails;
 use crate::remote::Inbound;
-use crate::routing::FRAME_BYTES;
+use crate::routing::{FRAME_BYTES, UnconfirmedChanges};
 use crate::session::Attachment;
 
 /// How long a request waits for this node to start serving its slot. Shorter than the caller's timeout.
@@ -22,8 +23,8 @@ const TABLE_TIMEOUT: Duration = Duration::from_millis(250);
 /// Maximum membership changes of batched users in one response.
 const CHANGES_MAX: usize = 4_096;
 
-/// `table` is the caller's table version.
-pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, request: PeerRequest) -> PeerResponse {
+/// `table` is the caller's table version, and `deadline` is when it stops waiting.
+pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, deadline: Instant, request: PeerRequest) -> PeerResponse {
     if let PeerRequest::Attach { user, .. } = request {
         // An attachment made under an older grant would be discarded with the new table, and the caller would not retry.
         let has_table = || ctx.env.router.session_owner(user).is_some() || ctx.env.ring.version() >= table;
@@ -81,9 +82,31 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         }
         PeerRequest::Rpc { request } => ctx.delivery.serve_rpc(request, table).await,
         PeerRequest::NodeReport {} => PeerResponse::NodeReport { json: ctx.on_report.get().map(|read| read()).unwrap_or_default() },
+        PeerRequest::Join { rooms } => serve_joins(ctx, (from, table), deadline, &rooms).await,
+        PeerRequest::ConfirmChanges { changes, slots } => {
+            let is_confirmed = rescan::confirm(ctx, &UnconfirmedChanges { changes, slots: slots.into_iter().collect() });
+            if is_confirmed { PeerResponse::ConfirmChanges {} } else { PeerResponse::Unavailable }
+        }
+        PeerRequest::Fallback { stream, request } => {
+            let response = match ctx.on_fallback.get() {
+                Some(handle) => handle(stream, request).await,
+                None => FallbackResponse::Gone {},
+            };
+            PeerResponse::Fallback { response }
+        }
         PeerRequest::Metrics { names } => ctx.metrics_response(&names),
         PeerRequest::Presence { user, rooms, users } => PeerResponse::Presence { users: ctx.presence.statuses_for(user, rooms, &users) },
     }
+}
+
+async fn serve_joins(ctx: &Inbound, caller: (NodeId, u64), deadline: Instant, requested: &[RoomJoin]) -> PeerResponse {
+    let rooms = ctx.subscribers.serve_joins(&ctx.reader, caller, deadline, requested).await;
+    for (request, joined) in requested.iter().zip(&rooms) {
+        if joined.as_ref().and_then(|joined| joined.view.as_ref()).is_some_and(|view| view.online == 0) {
+            ctx.delivery.schedule_online_count(request.room);
+        }
+    }
+    PeerResponse::Join { rooms }
 }
 
 async fn serve_tail_and_head(ctx: &Inbound, (room, after): (RoomId, u64), messages: Range<u64>, table: u64, sure: bool) -> PeerResponse {

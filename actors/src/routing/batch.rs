@@ -3,22 +3,18 @@
 use std::sync::LazyLock;
 
 use bytes::Bytes;
-use schema::peer::ExtraMessage;
+use schema::peer::PeerMessage;
 use schema::wire::to_msgpack;
 
 use super::FRAME_BYTES;
 
 /// In MessagePack, starts an array whose length follows as 32 bits.
 const ARRAY_32: u8 = 0xdd;
-/// The encoding of `ExtraMessage::Batch` up to its array.
+/// The encoding of `PeerMessage::Batch` up to its array.
 static PREFIX: LazyLock<Bytes> = LazyLock::new(|| {
-    let empty = to_msgpack(&ExtraMessage::Batch { messages: Vec::new() });
+    let empty = to_msgpack(&PeerMessage::Batch { messages: Vec::new() });
     empty.slice(..empty.len() - 1)
 });
-
-pub(crate) fn is_batch(frame: &[u8]) -> bool {
-    frame.starts_with(&PREFIX)
-}
 
 /// Holds encoded messages, so that a message for many nodes is encoded once.
 #[derive(Default)]
@@ -60,7 +56,6 @@ impl Batch {
 #[cfg(test)]
 mod tests {
     use schema::RoomId;
-    use schema::peer::PeerMessage;
     use schema::wire::from_msgpack;
 
     use super::*;
@@ -74,11 +69,10 @@ mod tests {
             messages.iter().for_each(|message| batch.push(to_msgpack(message)));
             assert_eq!(batch.fits(&Bytes::new()), count < 70_000);
             let frame = batch.take().unwrap();
-            assert_eq!(is_batch(&frame), count > 1);
             if count == 1 {
                 assert_eq!(from_msgpack::<PeerMessage>(&frame).unwrap(), messages[0]);
             } else {
-                assert_eq!(from_msgpack::<ExtraMessage>(&frame).unwrap(), ExtraMessage::Batch { messages });
+                assert_eq!(from_msgpack::<PeerMessage>(&frame).unwrap(), PeerMessage::Batch { messages });
             }
             assert!(batch.is_empty());
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use cluster::NodeId;
 use parking_lot::{Mutex, RwLock};
-use schema::peer::{ExtraMessage, PeerMessage, Topic, TopicChange};
+use schema::peer::{PeerMessage, Topic, TopicChange};
 use schema::wire::to_msgpack;
 use schema::{ConnectionId, RoomId, ServerEvent};
 use tokio::sync::Notify;
@@ -117,7 +117,7 @@ impl Peers {
     /// Must be called once a second.
     pub(crate) fn acknowledge(&self) {
         for node in self.linked_nodes() {
-            self.with_link(node, |link| link.ledger.take_acknowledgement()).inspect(|message| _ = self.send_extra(node, message));
+            self.with_link(node, |link| link.ledger.take_acknowledgement()).inspect(|message| _ = self.send(node, message));
         }
     }
 
@@ -137,7 +137,7 @@ impl Peers {
         })
     }
 
-    /// Like [`Self::send`], for an encoded `Shown` of the room.
+    /// Like [`Self::send`], for an encoded `Events` of the room.
     pub(crate) fn send_events(&self, to: NodeId, room: RoomId, message: Bytes) {
         self.with_link(to, |link| self.send_with_batch(to, link, message, |log| log(TopicChange::Update(Topic::Room(room)))));
     }
@@ -206,17 +206,6 @@ impl Peers {
     pub(crate) fn send_all_batches(&self) {
         *self.links.all_sent_at.lock() = Some(Instant::now());
         self.links.by_node.read().iter().for_each(|(node, link)| _ = self.transmit_batch(*node, &mut link.lock()));
-    }
-
-    /// Like [`Self::send`].
-    pub(crate) fn send_extra(&self, to: NodeId, message: &ExtraMessage) -> bool {
-        self.send_logged(to, to_msgpack(message), |log| match message {
-            ExtraMessage::Batch { messages } => messages.iter().for_each(|message| changes_of(message, log)),
-            ExtraMessage::MuteCounts { rooms, .. } => rooms.iter().for_each(|room| log(TopicChange::Request(Topic::Room(*room)))),
-            ExtraMessage::UnmuteCounts { room } => log(TopicChange::Request(Topic::Room(*room))),
-            ExtraMessage::Renew { topics } => topics.iter().for_each(|topic| log(TopicChange::Update(*topic))),
-            ExtraMessage::Received { .. } => {}
-        })
     }
 
     /// Like [`Self::send`], for an encoded message with the change that `changes_of` finds in it.

@@ -24,7 +24,6 @@ mod tail_users;
 mod transport;
 mod unconfirmed;
 
-pub(crate) use batch::is_batch;
 pub(crate) use batches::MessageBatches;
 pub(crate) use forwarded_markers::ForwardedMarker;
 pub use handovers::HANDOVER_TTL;

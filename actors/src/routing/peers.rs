@@ -8,10 +8,9 @@ use cluster::NodeId;
 use cluster::link::{ConnectionObserver, LinkHandler, Mesh, ReceivedMessage, ReceivedRequest, SenderInfo};
 use cluster::recovery::Recovery;
 use schema::client::RoomCommand;
-use schema::peer::{ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
+use schema::peer::{FallbackRequest, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
-use serde::de::DeserializeOwned;
 use store::locks::{NodeMutex, Sharded};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
@@ -122,7 +121,12 @@ impl Peers {
     /// Sends an RPC. Returns `None` if no valid response arrives in time.
     pub(crate) async fn rpc(&self, to: NodeId, request: &PeerRequest) -> Option<PeerResponse> {
         let timeout = match request {
-            PeerRequest::Attach { .. } | PeerRequest::RoomsAfter { .. } => REQUEST_DEADLINE,
+            PeerRequest::Fallback { request: FallbackRequest::Wait { .. }, .. } => Mesh::WAITING_TIMEOUT,
+            PeerRequest::Attach { .. }
+            | PeerRequest::RoomsAfter { .. }
+            | PeerRequest::Join { .. }
+            | PeerRequest::ConfirmChanges { .. }
+            | PeerRequest::Fallback { .. } => REQUEST_DEADLINE,
             PeerRequest::TailExcerpt { .. } => TAIL_DEADLINE,
             _ => return self.rpc_with_timeout(to, request, RPC_TIMEOUT).await,
         };
@@ -131,16 +135,8 @@ impl Peers {
     pub(crate) async fn rpc_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
         self.call(to, to_msgpack(request), timeout).await
     }
-    /// Like [`Self::rpc`].
-    pub(crate) async fn rpc_extra(&self, to: NodeId, request: &ExtraRequest) -> Option<ExtraResponse> {
-        self.call_owner(to, to_msgpack(request), REQUEST_DEADLINE).await
-    }
-    /// Like [`Self::rpc_extra`], for a request that waits for an event.
-    pub(crate) async fn rpc_waiting(&self, to: NodeId, request: &ExtraRequest) -> Option<ExtraResponse> {
-        self.call_owner(to, to_msgpack(request), Mesh::WAITING_TIMEOUT).await
-    }
     /// Also ends when `to` is replaced, which may be long before its link closes.
-    async fn call_owner<Response: DeserializeOwned>(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<Response> {
+    async fn call_owner(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<PeerResponse> {
         let mut failed = self.failed_owners.subscribe();
         let replaced = async { while failed.changed().await.is_ok() && !failed.borrow_and_update().contains(&to) {} };
         tokio::select! {
@@ -149,7 +145,7 @@ impl Peers {
             () = replaced => None,
         }
     }
-    async fn call<Response: DeserializeOwned>(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<Response> {
+    async fn call(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<PeerResponse> {
         self.send_batch(to);
         let response = self.transport.get()?.send_request(to, request, timeout).await?;
         from_msgpack(&response).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()

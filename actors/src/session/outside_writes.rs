@@ -8,7 +8,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use futures_util::future::try_join;
 use futures_util::{StreamExt, stream};
-use schema::peer::{ExtraMessage, ReadMarker, Topic};
+use schema::peer::{PeerMessage, ReadMarker, Topic};
 use schema::record::DraftRow;
 use schema::timing::Backoff;
 use schema::{RoomId, UserId};
@@ -135,9 +135,7 @@ impl Sessions {
             }
         }
         for (node, topics) in remote {
-            topics
-                .chunks(CHANGES_MAX)
-                .for_each(|topics| _ = self.env.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() }));
+            topics.chunks(CHANGES_MAX).for_each(|topics| _ = self.env.peers.send(node, &PeerMessage::Renew { topics: topics.to_vec() }));
         }
     }
 }

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use cluster::link::{Lane, Limits, Listener, Mesh, SimNet};
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
-use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, PeerMessage, PeerRequest};
+use schema::peer::{PeerMessage, PeerRequest, PeerResponse};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{RoomId, UserId};
 use store::sim::SimStore;
@@ -48,10 +48,9 @@ struct RecordingTransport {
 
 #[derive(Default)]
 struct Traffic {
-    /// Includes the content of batches.
+    /// Includes the content of batches, but not acknowledgements, renewals or muting.
     messages: Mutex<Vec<(NodeId, PeerMessage)>>,
     requests: watch::Sender<Vec<(NodeId, PeerRequest)>>,
-    extra_requests: watch::Sender<Vec<(NodeId, ExtraRequest)>>,
     /// A batch counts once. Acknowledgements are counted separately.
     message_frames: AtomicUsize,
     acknowledgements: AtomicUsize,
@@ -65,36 +64,33 @@ impl PeerTransport for RecordingTransport {
         if self.traffic.swallowed.get().is_some_and(|is_swallowed| from_msgpack(&message).is_ok_and(|message| is_swallowed(&message))) {
             return true;
         }
-        let is_acknowledgement = matches!(from_msgpack(&message), Ok(ExtraMessage::Received { .. }));
+        let decoded: PeerMessage = from_msgpack(&message).expect("a valid peer message");
+        let is_acknowledgement = matches!(decoded, PeerMessage::Received { .. });
         let counter = if is_acknowledgement { &self.traffic.acknowledgements } else { &self.traffic.message_frames };
         counter.fetch_add(1, Ordering::Relaxed);
-        match from_msgpack(&message) {
-            Ok(message) => self.traffic.messages.lock().push((to, message)),
-            Err(_) => drop(from_msgpack::<ExtraMessage>(&message).expect("a valid peer message")),
-        }
-        if let Ok(ExtraMessage::Batch { messages }) = from_msgpack(&message) {
-            self.traffic.messages.lock().extend(messages.into_iter().map(|message| (to, message)));
+        match decoded {
+            PeerMessage::Batch { messages } => self.traffic.messages.lock().extend(messages.into_iter().map(|message| (to, message))),
+            PeerMessage::Received { .. }
+            | PeerMessage::Renew { .. }
+            | PeerMessage::MuteCounts { .. }
+            | PeerMessage::UnmuteCounts { .. } => {}
+            other => self.traffic.messages.lock().push((to, other)),
         }
         self.mesh.send(to, message).is_ok()
     }
     fn send_request(&self, to: NodeId, request: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
-        match from_msgpack(&request) {
-            Ok(request) => self.traffic.requests.send_modify(|requests| requests.push((to, request))),
-            Err(_) => {
-                let request = from_msgpack(&request).expect("a valid peer request");
-                self.traffic.extra_requests.send_modify(|requests| requests.push((to, request)));
-            }
-        }
+        let decoded: PeerRequest = from_msgpack(&request).expect("a valid peer request");
+        self.traffic.requests.send_modify(|requests| requests.push((to, decoded.clone())));
         if self.traffic.do_rpcs_time_out.load(Ordering::Relaxed) {
             return Box::pin(async move {
                 tokio::time::sleep(timeout).await; // poll: paused time
                 None
             });
         }
-        if self.traffic.swallowed.get().is_some() && matches!(from_msgpack(&request), Ok(ExtraRequest::ConfirmChanges { .. })) {
-            return Box::pin(async { Some(to_msgpack(&ExtraResponse::ConfirmChanges {})) });
+        if self.traffic.swallowed.get().is_some() && matches!(decoded, PeerRequest::ConfirmChanges { .. }) {
+            return Box::pin(async { Some(to_msgpack(&PeerResponse::ConfirmChanges {})) });
         }
-        let is_join = matches!(from_msgpack(&request), Ok(ExtraRequest::Join { .. }));
+        let is_join = matches!(decoded, PeerRequest::Join { .. });
         let response = PeerTransport::send_request(&*self.mesh, to, request, timeout);
         let Some(delay) = self.traffic.join_response_delay.lock().filter(|_| is_join) else { return response };
         Box::pin(async move {
@@ -179,7 +175,7 @@ impl ClusterNode {
 
     /// The number of RPCs that this node has sent.
     pub fn rpc_count(&self) -> usize {
-        self.traffic.requests.borrow().len() + self.traffic.extra_requests.borrow().len()
+        self.traffic.requests.borrow().len()
     }
 
     /// The messages and RPCs that this node has sent, apart from acknowledgements, and one response for each RPC.
@@ -208,8 +204,8 @@ impl ClusterNode {
 
     /// Waits until this node has asked `owner` to prepare a connection's joins.
     pub async fn wait_for_join_request(&self, owner: u64) {
-        let is_match = |(to, request): &(NodeId, ExtraRequest)| to.0 == owner && matches!(request, ExtraRequest::Join { .. });
-        self.traffic.extra_requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
+        let is_match = |(to, request): &(NodeId, PeerRequest)| to.0 == owner && matches!(request, PeerRequest::Join { .. });
+        self.traffic.requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
     }
 
     /// Waits for a matching message among those that `take_sent` has not taken.

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::trace::TracedMessage;
-use super::{ReceiptBatch, RoomSnapshot, RoomView, SessionRoom};
+use super::{ReceiptBatch, RoomSnapshot, RoomView, SessionRoom, Topic};
 use crate::client::{ClientEvent, RequestHeader, Status};
 use crate::error::ErrorEvent;
 use crate::event::{Event, Role};
@@ -20,7 +20,7 @@ pub use crate::client::RoomCommand;
 pub enum PeerMessage {
     /// To any peer, as the first message of a link session: earlier messages may have been lost, so the recipient must resynchronise.
     Begin {
-        /// Ignored: the sender repeats lost `Changed` notifications with `ExtraRequest::ConfirmChanges`.
+        /// Ignored: the sender repeats lost `Changed` notifications with `PeerRequest::ConfirmChanges`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         missed: bool,
     },
@@ -165,6 +165,40 @@ pub enum PeerMessage {
     Viewers { room: RoomId, count: u32 },
     /// To every peer, from feature level 2: the user is banned from viewing the room `scope`, or the channels of that workspace.
     EndViewing { user: UserId, scope: RoomId },
+
+    /// Messages that share a frame. They are handled in order, as if each had been sent alone.
+    Batch { messages: Vec<PeerMessage> },
+    /// To the owner of `rooms`: no connection of the sender displays them. It lasts until the sender subscribes again.
+    MuteCounts {
+        rooms: Vec<RoomId>,
+        /// For each room, the members who are connected to the sender.
+        #[serde(default)]
+        members: Vec<UserFilter>,
+    },
+    /// To a room's owner: ends `MuteCounts`. The owner replies with the current count, as `Ephemeral`.
+    UnmuteCounts { room: RoomId },
+    /// The sender has received the one-way messages of the recipient's `process` up to this number.
+    Received { process: u64, through: u64 },
+    /// To a subscriber: the sender has dropped these topics or missed a request about them.
+    Renew { topics: Vec<Topic> },
+}
+
+/// A Bloom filter of users: it may contain users who were never added, but omits none who were.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct UserFilter(u32);
+
+impl UserFilter {
+    pub const EVERYONE: Self = Self(u32::MAX);
+
+    pub fn with(self, user: UserId) -> Self {
+        // The last byte varies in every version of UUID. All nodes must derive the same bit.
+        Self(self.0 | 1 << (u32::from(user.as_bytes()[15]) % u32::BITS))
+    }
+
+    pub fn intersects(self, other: Self) -> bool {
+        self.0 & other.0 != 0
+    }
 }
 
 /// Who receives a notice.

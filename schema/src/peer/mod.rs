@@ -3,17 +3,17 @@
 //! The encoding is MessagePack with named fields. Adjacent releases must interoperate, so fields are only ever added, with a default, and a
 //! reader ignores unknown fields. The link identifies the sender.
 
-mod extra;
 mod fallback;
+mod join;
 mod message;
 mod position;
 mod receipts;
 mod rpc;
 pub mod trace;
 
-pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, UserFilter};
 pub use fallback::{FallbackRequest, FallbackResponse};
-pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
+pub use join::{JoinedRoom, RoomJoin};
+pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange, UserFilter};
 pub use position::{Position, Topic, TopicChange};
 pub use receipts::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 pub use rpc::{PeerRequest, PeerResponse, RoomRpc};

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::trace::{Trace, TraceQuery, TraceTarget};
-use super::{RoomView, SessionRoom, SessionSnapshot};
+use super::{FallbackRequest, FallbackResponse, JoinedRoom, RoomJoin, RoomView, SessionRoom, SessionSnapshot};
 use crate::error::ErrorEvent;
 use crate::event::{Event, Role};
 use crate::id::{ConnectionId, LoginId, RoomId, SlotId, UserId};
@@ -83,6 +83,13 @@ pub enum PeerRequest {
     RecentMemberships { user: UserId },
     /// To any node, from feature level 2: returns its health, backlogs and recent load, for operators.
     NodeReport {},
+    /// To the owner of `rooms`: returns what a connection needs to join each of them, and subscribes the sender where it asks for that.
+    Join { rooms: Vec<RoomJoin> },
+    /// To a session owner: these membership changes, each with its seq, are leaving the caller's tails. The recipient rereads the room
+    /// list of each user whose notification it has not received. `slots` are session slots with more changes than the caller could list.
+    ConfirmChanges { changes: Vec<(UserId, RoomId, u64)>, slots: Vec<SlotId> },
+    /// To the node that holds a stream of the HTTP fallback, from feature level 4. The sender has checked the client's secret.
+    Fallback { stream: String, request: FallbackRequest },
 }
 
 /// A request to a service on the room's owner node.
@@ -198,5 +205,15 @@ pub enum PeerResponse {
     /// A feature's request was rejected.
     RpcFailed {
         refusal: ErrorEvent,
+    },
+    /// In the order of the request. `None`: the room is not ready here. If the list is shorter, the caller asks again for the rest.
+    Join {
+        rooms: Vec<Option<JoinedRoom>>,
+    },
+    /// The recipient has received, or will reread, every change.
+    ConfirmChanges {},
+    /// The result on the node that holds the stream.
+    Fallback {
+        response: FallbackResponse,
     },
 }

@@ -4,9 +4,9 @@ use schema::client::{ClientEvent, Read, RequestHeader, RoomCommand, Status};
 use schema::error::ErrorEvent;
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::peer::{
-    DraftState, ExtraMessage, ExtraRequest, ExtraResponse, FallbackRequest, FallbackResponse, Forwarded, JoinedRoom, MessageReceipts,
-    Outcome, PeerMessage, PeerRequest, PeerResponse, Position, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot,
-    RoomUpdates, RoomView, SessionRoom, SessionSnapshot, Topic, TopicChange, UserChange, UserState,
+    DraftState, FallbackRequest, FallbackResponse, Forwarded, JoinedRoom, MessageReceipts, Outcome, PeerMessage, PeerRequest, PeerResponse,
+    Position, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot, RoomUpdates, RoomView, SessionRoom, SessionSnapshot, Topic,
+    TopicChange, UserChange, UserState,
 };
 use schema::rest::Committed;
 use schema::server::{Done, UserStatus};
@@ -139,11 +139,18 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         Viewers "viewers" => PeerMessage::Viewers { room, count: 15_000 },
         ReadCounts "read_counts" => PeerMessage::ReadCounts { room, user, connection: CONNECTION },
         EndViewing "end_viewing" => PeerMessage::EndViewing { user, scope: workspace() },
+        Batch "batch" => PeerMessage::Batch { messages: vec![PeerMessage::Unsubscribe { room }, PeerMessage::Online { room, count: 3 }] },
+        MuteCounts "mute_counts.4" => PeerMessage::MuteCounts { rooms: vec![room], members: vec![schema::peer::UserFilter::EVERYONE] },
+        UnmuteCounts "unmute_counts" => PeerMessage::UnmuteCounts { room },
+        Received "received" => PeerMessage::Received { process: 77, through: 512 },
+        Renew "renew" => PeerMessage::Renew { topics: topics() },
     })
 }
 
 fn requests() -> Vec<(&'static str, PeerRequest)> {
     let (room, user) = (room(), ann());
+    let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40), read_ordinal: None };
+    let fallback = |request| PeerRequest::Fallback { stream: "3-a".into(), request };
     samples!(PeerRequest {
         Tail "tail" => PeerRequest::Tail { room, after: 41, must_confirm: false },
         TailExcerpt "tail_excerpt" => PeerRequest::TailExcerpt { room, after: 41, must_confirm: true, messages: (50, 60) },
@@ -171,6 +178,12 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         },
         NodeReport "node_report" => PeerRequest::NodeReport {},
         Metrics "figures" => PeerRequest::Metrics { names: vec!["hubbub_edge_connections".into()] },
+        Fallback "fallback_send" => fallback(FallbackRequest::Send { seq: 1, lines: "{}\n".into() }),
+        Fallback "fallback_wait" => fallback(FallbackRequest::Wait { seq: 1 }),
+        Fallback "fallback_poll" => fallback(FallbackRequest::Poll { seq: 1 }),
+        Fallback "fallback_close" => fallback(FallbackRequest::Close {}),
+        Join "join" => PeerRequest::Join { rooms: vec![join] },
+        ConfirmChanges "confirm_changes" => PeerRequest::ConfirmChanges { changes: vec![(ann(), room(), 5)], slots: vec![SlotId(7)] },
     })
 }
 
@@ -178,6 +191,9 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
     let status = UserStatus { user: bob(), status: Status::Away, last_seen: None };
     let steps = steps().into_iter().zip(1..).map(|(step, n)| TraceStep { at_us: AT * 1000 + n, step }).collect();
     let trace = Trace { cmid: cmid(), room: room(), user: ann(), seq: Some(42), parent: Some(parent()), steps };
+    let tail = vec![event(41, 30, EventBody::Erased)];
+    let joined = JoinedRoom { head: 41, online: 2, tail, view: Some(Box::new(view())), last_mention: None };
+    let fallback = |response| PeerResponse::Fallback { response };
     samples!(PeerResponse {
         Tail "tail" => PeerResponse::Tail { events: vec![event(9, 8, EventBody::Erased)], more: true, head: None },
         Tail "tail_head" => PeerResponse::Tail { events: Vec::new(), more: false, head: Some(9) },
@@ -206,6 +222,13 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Metrics "figures" => PeerResponse::Metrics { metrics: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
         NotOwner "elsewhere" => PeerResponse::NotOwner,
         Unavailable "unavailable" => PeerResponse::Unavailable,
+        Fallback "fallback_done" => fallback(FallbackResponse::Done {}),
+        Fallback "fallback_piece" => fallback(FallbackResponse::Piece { text: "data: {}".into() }),
+        Fallback "fallback_busy" => fallback(FallbackResponse::Busy {}),
+        Fallback "fallback_out_of_sequence" => fallback(FallbackResponse::OutOfSequence {}),
+        Fallback "fallback_gone" => fallback(FallbackResponse::Gone {}),
+        Join "join" => PeerResponse::Join { rooms: vec![Some(joined), None] },
+        ConfirmChanges "confirm_changes" => PeerResponse::ConfirmChanges {},
     })
 }
 
@@ -221,46 +244,6 @@ fn position_matches_its_golden_file() {
     files::check_msgpack("peer_position", "position", &Position { process: 77, sent: 512, outage_ms: 40, changes });
 }
 
-fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
-    let room = room();
-    samples!(ExtraMessage {
-        Batch "batch" => ExtraMessage::Batch { messages: vec![PeerMessage::Unsubscribe { room }, PeerMessage::Online { room, count: 3 }] },
-        MuteCounts "mute_counts.4" => ExtraMessage::MuteCounts { rooms: vec![room], members: vec![schema::peer::UserFilter::EVERYONE] },
-        UnmuteCounts "unmute_counts" => ExtraMessage::UnmuteCounts { room },
-        Received "received" => ExtraMessage::Received { process: 77, through: 512 },
-        Renew "renew" => ExtraMessage::Renew { topics: topics() },
-    })
-}
-
-fn extra_requests() -> Vec<(&'static str, ExtraRequest)> {
-    let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40), read_ordinal: None };
-    let fallback = |request| ExtraRequest::Fallback { stream: "3-a".into(), request };
-    samples!(ExtraRequest {
-        Fallback "fallback_send" => fallback(FallbackRequest::Send { seq: 1, lines: "{}\n".into() }),
-        Fallback "fallback_wait" => fallback(FallbackRequest::Wait { seq: 1 }),
-        Fallback "fallback_poll" => fallback(FallbackRequest::Poll { seq: 1 }),
-        Fallback "fallback_close" => fallback(FallbackRequest::Close {}),
-        Join "join" => ExtraRequest::Join { rooms: vec![join] },
-        ConfirmChanges "confirm_changes" => ExtraRequest::ConfirmChanges { changes: vec![(ann(), room(), 5)], slots: vec![SlotId(7)] },
-    })
-}
-
-fn extra_responses() -> Vec<(&'static str, ExtraResponse)> {
-    let tail = vec![event(41, 30, EventBody::Erased)];
-    let joined = JoinedRoom { head: 41, online: 2, tail, view: Some(Box::new(view())), last_mention: None };
-    let fallback = |response| ExtraResponse::Fallback { response };
-    samples!(ExtraResponse {
-        Fallback "fallback_done" => fallback(FallbackResponse::Done {}),
-        Fallback "fallback_piece" => fallback(FallbackResponse::Piece { text: "data: {}".into() }),
-        Fallback "fallback_busy" => fallback(FallbackResponse::Busy {}),
-        Fallback "fallback_out_of_sequence" => fallback(FallbackResponse::OutOfSequence {}),
-        Fallback "fallback_gone" => fallback(FallbackResponse::Gone {}),
-        Unavailable "unavailable" => ExtraResponse::Unavailable,
-        Join "join" => ExtraResponse::Join { rooms: vec![Some(joined), None] },
-        ConfirmChanges "confirm_changes" => ExtraResponse::ConfirmChanges {},
-    })
-}
-
 macro_rules! assert_matches_golden_files {
     ($kind:literal, $type:ty, $samples:expr) => {
         let samples = $samples;
@@ -274,7 +257,4 @@ fn peer_messages_match_the_golden_files() {
     assert_matches_golden_files!("peer_word", PeerMessage, messages());
     assert_matches_golden_files!("peer_question", PeerRequest, requests());
     assert_matches_golden_files!("peer_answer", PeerResponse, responses());
-    assert_matches_golden_files!("peer_extra_message", ExtraMessage, extra_messages());
-    assert_matches_golden_files!("peer_extra_request", ExtraRequest, extra_requests());
-    assert_matches_golden_files!("peer_extra_response", ExtraResponse, extra_responses());
 }

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use cluster::NodeId;
-use schema::peer::{ExtraMessage, PeerMessage, UserFilter};
+use schema::peer::{PeerMessage, UserFilter};
 use schema::server::Online;
 use schema::{RoomId, ServerEvent};
 
@@ -78,13 +78,13 @@ impl Subscribers {
         for (owner, rooms) in muted {
             for batch in rooms.chunks(ROOMS_MAX) {
                 let (rooms, members) = batch.iter().copied().unzip();
-                self.peers.send_extra(owner, &ExtraMessage::MuteCounts { rooms, members });
+                self.peers.send(owner, &PeerMessage::MuteCounts { rooms, members });
             }
             // A request to unmute may have overtaken the batch.
             for (room, _) in rooms {
                 let is_wanted = self.shard(room).lock().get(&room).is_some_and(|entry| entry.pending_joins > 0 || !entry.is_muted());
                 if is_wanted {
-                    self.peers.send_extra(owner, &ExtraMessage::UnmuteCounts { room });
+                    self.peers.send(owner, &PeerMessage::UnmuteCounts { room });
                 }
             }
         }
@@ -103,7 +103,7 @@ impl Subscribers {
             && std::mem::take(&mut remote.muting).is_muted
             && let Some(owner) = remote.subscriptions.owner()
         {
-            self.peers.send_extra(owner, &ExtraMessage::UnmuteCounts { room });
+            self.peers.send(owner, &PeerMessage::UnmuteCounts { room });
         }
     }
 }

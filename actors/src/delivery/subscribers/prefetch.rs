@@ -14,7 +14,7 @@ use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use schema::client::Resume;
 use schema::hash::FastMap;
-use schema::peer::{ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, SessionRoom};
+use schema::peer::{JoinedRoom, PeerRequest, PeerResponse, RoomJoin, SessionRoom};
 use schema::{RoomId, SlotId};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -151,8 +151,8 @@ impl Subscribers {
                 requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), unmute: muted_at.is_some(), after, read_ordinal });
                 awaited.push((view, muted_at));
             }
-            let rooms = match self.peers.rpc_extra(owner, &ExtraRequest::Join { rooms: requested }).await {
-                Some(ExtraResponse::Join { rooms }) if !rooms.is_empty() => rooms,
+            let rooms = match self.peers.rpc(owner, &PeerRequest::Join { rooms: requested }).await {
+                Some(PeerResponse::Join { rooms }) if !rooms.is_empty() => rooms,
                 Some(_) => break,
                 None => return (tails, Omission::Unanswered),
             };
@@ -205,7 +205,7 @@ impl PendingJoin<'_> {
 
 /// The room owner's side.
 impl Subscribers {
-    /// Answers [`ExtraRequest::Join`] for as many of the rooms as fit in a frame.
+    /// Answers [`PeerRequest::Join`] for as many of the rooms as fit in a frame.
     pub(crate) async fn serve_joins(
         &self,
         reader: &Reader,

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 
 use schema::ServerEvent;
 use schema::hash::FastMap;
-use schema::peer::{ExtraMessage, PeerMessage, Position, Topic, TopicChange};
+use schema::peer::{PeerMessage, Position, Topic, TopicChange};
 
 use crate::routing::directory::shrink_if_sparse;
 
@@ -93,13 +93,13 @@ impl Ledger {
     }
 
     /// Must be called once a second.
-    pub fn take_acknowledgement(&mut self) -> Option<ExtraMessage> {
+    pub fn take_acknowledgement(&mut self) -> Option<PeerMessage> {
         let process = self.peer?;
         if !self.is_linked() || self.unacknowledged_bytes < ACKNOWLEDGE_BYTES {
             return None;
         }
         self.unacknowledged_bytes = 0;
-        Some(ExtraMessage::Received { process, through: self.received })
+        Some(PeerMessage::Received { process, through: self.received })
     }
 
     pub fn on_acknowledged(&mut self, process: u64, through: u64) {
@@ -222,11 +222,16 @@ pub fn changes_of(message: &PeerMessage, visit: &mut dyn FnMut(TopicChange)) {
             visit(Update(Topic::Session(*user)))
         }
         PeerMessage::Send { connection, .. } => visit(Update(Topic::Connection(*connection))),
+        PeerMessage::Batch { messages } => messages.iter().for_each(|message| changes_of(message, visit)),
+        PeerMessage::MuteCounts { rooms, .. } => rooms.iter().for_each(|room| visit(Request(Topic::Room(*room)))),
+        PeerMessage::UnmuteCounts { room } => visit(Request(Topic::Room(*room))),
+        PeerMessage::Renew { topics } => topics.iter().for_each(|topic| visit(Update(*topic))),
         // Their senders keep these, and resend or fail them on a new link.
         PeerMessage::Requests { .. } | PeerMessage::Outcomes { .. } | PeerMessage::Changed { .. } => {}
         // A renewal would not bring these back.
         PeerMessage::Begin { .. }
         | PeerMessage::End {}
+        | PeerMessage::Received { .. }
         | PeerMessage::Ephemeral { .. }
         | PeerMessage::RoomHandover { .. }
         | PeerMessage::Typing { .. }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 use cluster::NodeId;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use schema::peer::{ExtraMessage, Position, Topic, TopicChange};
+use schema::peer::{PeerMessage, Position, Topic, TopicChange};
 use schema::{ConnectionId, RoomId, SlotId, UserId};
 
 use super::jobs::{RUNNING_MAX, TRIALS_MAX};
@@ -21,9 +21,9 @@ fn room(n: u16) -> RoomId {
 enum Message {
     Begin(Position),
     Subscribe(RoomId),
-    Unfollow(RoomId),
+    Unsubscribe(RoomId),
     Head(RoomId, u64),
-    Extra(ExtraMessage),
+    Peer(PeerMessage),
 }
 
 /// A process that owns rooms and subscribes to the other's.
@@ -42,9 +42,9 @@ impl Process {
     fn send(&mut self, message: Message) {
         self.ledger.count_sent();
         match &message {
-            Message::Subscribe(room) | Message::Unfollow(room) => self.ledger.log(TopicChange::Request(Topic::Room(*room))),
+            Message::Subscribe(room) | Message::Unsubscribe(room) => self.ledger.log(TopicChange::Request(Topic::Room(*room))),
             Message::Head(room, _) => self.ledger.log(TopicChange::Update(Topic::Room(*room))),
-            Message::Extra(ExtraMessage::Renew { topics }) => topics.iter().for_each(|topic| self.ledger.log(TopicChange::Update(*topic))),
+            Message::Peer(PeerMessage::Renew { topics }) => topics.iter().for_each(|topic| self.ledger.log(TopicChange::Update(*topic))),
             _ => {}
         }
         self.link.as_mut().into_iter().zip([message]).for_each(|(link, message)| link.push_back(message));
@@ -55,14 +55,14 @@ impl Process {
             let rooms = if let Topic::Room(room) = topic { vec![room] } else { self.views.keys().copied().collect() };
             self.renewals += rooms.len();
             for room in rooms {
-                self.send(if self.views.contains_key(&room) { Message::Subscribe(room) } else { Message::Unfollow(room) });
+                self.send(if self.views.contains_key(&room) { Message::Subscribe(room) } else { Message::Unsubscribe(room) });
             }
         }
     }
 
     fn resync(&mut self, now_ms: u64) {
         let Some((own, peers)) = self.ledger.take_due(now_ms) else { return };
-        self.send(Message::Extra(ExtraMessage::Renew { topics: peers }));
+        self.send(Message::Peer(PeerMessage::Renew { topics: peers }));
         self.renew(own);
     }
 
@@ -82,7 +82,7 @@ impl Process {
 
     fn toggle(&mut self, room: RoomId) {
         if self.views.remove(&room).is_some() {
-            return self.send(Message::Unfollow(room));
+            return self.send(Message::Unsubscribe(room));
         }
         self.views.insert(room, u64::MAX);
         self.send(Message::Subscribe(room));
@@ -101,11 +101,11 @@ impl Process {
                 self.followed.insert(room);
                 self.send(Message::Head(room, self.heads.get(&room).copied().unwrap_or(0)));
             }
-            Message::Unfollow(room) => _ = self.followed.remove(&room),
+            Message::Unsubscribe(room) => _ = self.followed.remove(&room),
             Message::Head(room, head) => _ = self.views.entry(room).and_modify(|view| *view = head),
-            Message::Extra(ExtraMessage::Renew { topics }) => self.renew(topics),
-            Message::Extra(ExtraMessage::Received { process, through }) => self.ledger.on_acknowledged(process, through),
-            Message::Extra(other) => unreachable!("{other:?}"),
+            Message::Peer(PeerMessage::Renew { topics }) => self.renew(topics),
+            Message::Peer(PeerMessage::Received { process, through }) => self.ledger.on_acknowledged(process, through),
+            Message::Peer(other) => unreachable!("{other:?}"),
         }
     }
 }
@@ -134,7 +134,7 @@ impl Pair {
                 self.processes[1 - from].receive(message, self.now_ms);
             }
             let process = &mut self.processes[from];
-            process.ledger.take_acknowledgement().into_iter().for_each(|message| process.send(Message::Extra(message)));
+            process.ledger.take_acknowledgement().into_iter().for_each(|message| process.send(Message::Peer(message)));
             process.ledger.expire(GRACE_MS, self.now_ms).inspect(|_| process.followed.clear());
         }
     }

@@ -12,7 +12,7 @@ use actors::routing::{Due, FORWARD_TIMEOUT_MS, PeerTransport, Peers, Pending};
 use actors::subscribers::{SubscribeRequest, Subscribers};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use cluster::{NodeId, Ring, Table};
-use schema::peer::{self, ExtraMessage, ExtraRequest, ExtraResponse, Forwarded, PeerMessage, PeerRequest};
+use schema::peer::{self, Forwarded, PeerMessage, PeerRequest};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{Cmid, ErrorCode, RoomId, SlotId, rest};
 
@@ -165,20 +165,18 @@ impl Node {
     pub fn handle_frame(&mut self, from: NodeId, session: u64, frame: Frame, now_ms: u64, out: &mut StepOutput) {
         let Frame { table, body, rpc_id } = frame;
         let Some(id) = rpc_id else {
-            let messages = match from_msgpack(&body) {
-                Ok(ExtraMessage::Batch { messages }) => messages,
-                _ => vec![from_msgpack(&body).expect("a valid peer message")],
+            let messages = match from_msgpack(&body).expect("a valid peer message") {
+                PeerMessage::Batch { messages } => messages,
+                message => vec![message],
             };
             return messages.into_iter().for_each(|message| self.handle_message((from, table), message, now_ms, out));
         };
         let tails = self.storage.tails.clone();
         let (reader, overstates_watermark) = (self.reader.clone(), self.env.has(Bug::HandoverWatermarkTooHigh));
         out.tasks.push(Box::pin(async move {
-            // The simulation has no sessions, so none can have missed a change.
-            if let Ok(ExtraRequest::ConfirmChanges { .. }) = from_msgpack(&body) {
-                return TaskResult::RpcHandled { to: from, session, id, response: to_msgpack(&ExtraResponse::ConfirmChanges {}) };
-            }
             let response = match from_msgpack(&body) {
+                // The simulation has no sessions, so none can have missed a change.
+                Ok(PeerRequest::ConfirmChanges { .. }) => peer::PeerResponse::ConfirmChanges {},
                 Ok(PeerRequest::Tail { room, after, .. } | PeerRequest::TailExcerpt { room, after, .. }) => {
                     serve_excerpt(&reader, (room, after), actors::history::ALL_MESSAGES, table, Confirmation::Recent).await
                 }
