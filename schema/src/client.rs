@@ -328,7 +328,7 @@ pub enum Status {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClientEvent {
     Hello(Hello),
     Post(Post),
@@ -365,6 +365,8 @@ pub enum ClientEvent {
     Show(Show),
     Messages(Messages),
     Renew(Renew),
+    /// Answer the server's `heartbeat`. No response. Requires level 5.
+    Heartbeat {},
 }
 
 impl ClientEvent {

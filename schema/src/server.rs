@@ -6,7 +6,8 @@ use crate::client::Status;
 use crate::error::ErrorEvent;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{DeviceId, InstallationId, LoginId, RoomId, UserId};
-use crate::viewer::{Authors, MessagePage, ReadCounts, Subscribed, Unsubscribed, Viewers};
+use crate::snapshot::{OwnReactions, ReactionTotals, ViewerOptionsUpdate, ViewerPage, ViewerPin, ViewerSnapshot};
+use crate::viewer::{Authors, MessagePage, ReadCounts, Subscribed, SubscriptionStart, Unsubscribed, Viewers};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
@@ -43,6 +44,36 @@ pub enum ServerEvent {
     Messages(MessagePage),
     ReadCounts(ReadCounts),
     TokenExpiring(TokenExpiring),
+    /// The client has been silent. Answer with `heartbeat` at once. Requires level 5.
+    Heartbeat {},
+    Snapshot(Box<ViewerSnapshot>),
+    ReactionTotals(ReactionTotals),
+    OwnReactions(OwnReactions),
+    Pinned(Box<ViewerPin>),
+    ViewerOptions(ViewerOptionsUpdate),
+    ViewerPage(Box<ViewerPage>),
+}
+
+impl ServerEvent {
+    /// The room, its head and the kind of start, if this is the first frame of a viewer's subscription.
+    pub fn subscription_start(&self) -> Option<(RoomId, u64, SubscriptionStart)> {
+        match self {
+            Self::Subscribed(frame) => Some((frame.room, frame.head, frame.start)),
+            Self::Snapshot(frame) => Some((frame.room, frame.head, frame.start)),
+            _ => None,
+        }
+    }
+
+    /// The room, if this frame updates a viewer's snapshot. Only viewers at `SNAPSHOT_LEVEL` get such frames.
+    pub fn updated_snapshot(&self) -> Option<RoomId> {
+        match self {
+            Self::ReactionTotals(frame) => Some(frame.room),
+            Self::OwnReactions(frame) => Some(frame.room),
+            Self::Pinned(frame) => Some(frame.room),
+            Self::ViewerOptions(frame) => Some(frame.room),
+            _ => None,
+        }
+    }
 }
 
 macro_rules! server_events {
@@ -184,7 +215,12 @@ server_events! {
     /// Ephemeral data from another member.
     Signal { room: RoomId, user: UserId, kind: String, data: String }
     /// Close the connection and reconnect after this delay.
-    Reconnect { delay_ms: u32 }
+    Reconnect {
+        delay_ms: u32,
+        /// The origin of a node that has room. Try it first if it is configured or was in `ready.nodes`, and otherwise ignore it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        node: Option<String>,
+    }
     /// The response to `ping`.
     Pong { id: u32 }
     /// The connection will close unless you send `renew`. With `room`, it is that subscription's viewer token that expires.

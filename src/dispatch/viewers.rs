@@ -8,7 +8,7 @@ use features::viewers::Viewer;
 use hubbub_edge::ViewerEvent;
 use schema::client::{Messages, Subscribe};
 use schema::error::RequestError;
-use schema::frames::SNAPSHOT_LEVEL;
+use schema::snapshot::SNAPSHOT_LEVEL;
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
 use super::Dispatcher;

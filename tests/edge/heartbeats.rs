@@ -1,7 +1,7 @@
 //! The heartbeats that the server sends from protocol level 5.
 
 use hubbub_config::limits::Limits;
-use schema::frames::heartbeat;
+use schema::heartbeat::heartbeat;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 

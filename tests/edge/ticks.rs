@@ -6,9 +6,9 @@ use actors::history::EncodedPage;
 use actors::trace::{self, Tracer};
 use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
 use hubbub_config::limits::Limits;
-use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::rest::Page;
 use schema::server::{Events, Pong};
+use schema::snapshot::ReactionTotals;
 use schema::wire::Format;
 use schema::{ConnectionId, Event, EventBody, ServerEvent};
 
@@ -151,8 +151,8 @@ fn reactions_that_viewers_get_as_totals_do_not_make_responses_wait_for_a_fan_out
     };
     let likes =
         |from: u64| EncodedEvent::new(ServerEvent::Events(Events { room: room(1), events: (from..from + 300).map(like).collect() }));
-    let totals = ExtraServerEvent::ReactionTotals(ReactionTotals { room: room(1), from: 2, to: 601, totals: Vec::new() });
-    let events = vec![likes(2), likes(302), EncodedEvent::for_viewers(room(1), totals)];
+    let totals = ServerEvent::ReactionTotals(ReactionTotals { room: room(1), from: 2, to: 601, totals: Vec::new() });
+    let events = vec![likes(2), likes(302), EncodedEvent::new(totals)];
     let reactions = WorkerCommand::Batch { room: room(1), events, removed: None };
     edge.queues[0].push_all(separate_batch(1, last).into_iter().chain([reactions, marker(last)]));
     assert_eq!(received(&mut members[39].0, 2), [0, 1]);

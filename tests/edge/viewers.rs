@@ -4,8 +4,8 @@ use actors::worker_queue::{EncodedEvent, Lease, ViewerCommand, WorkerCommand};
 use hubbub_config::limits::Limits;
 use hubbub_edge::{ViewerEvent, WorkerEvent};
 use schema::access::ViewerPolicy;
-use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::server::{Behind, Signal};
+use schema::snapshot::ReactionTotals;
 use schema::viewer::{ALL_VIEWERS, FLOATING_REACTIONS, Subscribed, SubscriptionStart, UnsubscribeReason, Unsubscribed};
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId};
@@ -243,9 +243,9 @@ fn each_connection_gets_reactions_as_events_or_as_totals_by_its_level_and_role()
 
     let body = EventBody::React { target: 1, emoji: "👍".into(), on: true };
     let like = Event { room: room(1), seq: 2, ordinal: 1, at: 2, user: user(9), cmid: Default::default(), body };
-    let totals = ExtraServerEvent::ReactionTotals(ReactionTotals { room: room(1), from: 2, to: 2, totals: Vec::new() });
+    let totals = ServerEvent::ReactionTotals(ReactionTotals { room: room(1), from: 2, to: 2, totals: Vec::new() });
     edge.broadcast(room(1), vec![message(room(1), 1, "goal"), EncodedEvent::new(ServerEvent::Event(like))]);
-    edge.broadcast(room(1), vec![EncodedEvent::for_viewers(room(1), totals), message(room(1), 3, "last")]);
+    edge.broadcast(room(1), vec![EncodedEvent::new(totals), message(room(1), 3, "last")]);
     let read = |client: &mut Client| {
         let mut frames = Vec::new();
         while frames.last() != Some(&json!(3)) {

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::access::ViewerPolicy;
-use schema::frames::{ExtraServerEvent, SNAPSHOT_LEVEL};
+use schema::snapshot::SNAPSHOT_LEVEL;
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, IntegrationId, RoomId, ServerEvent, UserId};
 use tokio::sync::mpsc;
@@ -28,8 +28,6 @@ pub struct EncodedEvent(Arc<Encodings>);
 #[derive(Debug)]
 struct Encodings {
     event: ServerEvent,
-    /// If set, this is sent in place of `event`.
-    extra: Option<Box<ExtraServerEvent>>,
     json: OnceLock<Bytes>,
     msgpack: OnceLock<Bytes>,
     split: OnceLock<Box<[EncodedEvent]>>,
@@ -38,20 +36,8 @@ struct Encodings {
 
 impl EncodedEvent {
     pub fn new(event: ServerEvent) -> Self {
-        Self::lazy(event, None)
-    }
-    /// A frame for viewers of level 5, which [`ServerEvent`] cannot hold. The I/O worker handles it like `stand_in`.
-    pub fn extra(stand_in: ServerEvent, frame: ExtraServerEvent) -> Self {
-        Self::lazy(stand_in, Some(Box::new(frame)))
-    }
-    /// Like `extra`, for a frame that is not a response. In a `Batch` it is as reliable as the room's events.
-    pub fn for_viewers(room: RoomId, frame: ExtraServerEvent) -> Self {
-        Self::extra(ServerEvent::Events(schema::server::Events { room, events: Vec::new() }), frame)
-    }
-    fn lazy(event: ServerEvent, extra: Option<Box<ExtraServerEvent>>) -> Self {
         Self(Arc::new(Encodings {
             event,
-            extra,
             json: OnceLock::new(),
             msgpack: OnceLock::new(),
             split: OnceLock::new(),
@@ -60,9 +46,6 @@ impl EncodedEvent {
     }
     pub fn event(&self) -> &ServerEvent {
         &self.0.event
-    }
-    pub fn extra_frame(&self) -> Option<&ExtraServerEvent> {
-        self.0.extra.as_deref()
     }
     /// Called once by each I/O worker where no connection displays the room of an online count, a typing notice or a receipt.
     pub fn mark_ignored(&self) {
@@ -91,10 +74,12 @@ impl EncodedEvent {
     }
     /// The lowest protocol level that can decode this as it is.
     pub fn level(&self) -> u16 {
-        if self.0.extra.is_some() {
-            return SNAPSHOT_LEVEL;
-        }
-        let frame_level = if matches!(self.0.event, ServerEvent::Events(_)) { schema::limits::EVENTS_LEVEL } else { 1 };
+        let frame_level = match &self.0.event {
+            ServerEvent::Events(_) => schema::limits::EVENTS_LEVEL,
+            ServerEvent::Snapshot(_) | ServerEvent::ViewerPage(_) => SNAPSHOT_LEVEL,
+            event if event.updated_snapshot().is_some() => SNAPSHOT_LEVEL,
+            _ => 1,
+        };
         self.events().iter().map(|event| event.body.protocol_level()).fold(frame_level, u16::max)
     }
     /// The payload for a client of this protocol level, with placeholders for newer event kinds.
@@ -110,10 +95,7 @@ impl EncodedEvent {
             Format::Json => &self.0.json,
             Format::MessagePack => &self.0.msgpack,
         };
-        encoded.get_or_init(|| match self.extra_frame() {
-            Some(frame) => format.encode(frame),
-            None => format.encode(&self.0.event),
-        })
+        encoded.get_or_init(|| format.encode(&self.0.event))
     }
 }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use schema::access::RoomAccess;
 use schema::authz::{Action, Right};
-use schema::frames::{ViewerEntry, ViewerOptions};
 use schema::record::{RoomAccessRow, RoomAppData, RoomRow, RoomTombstone, User};
+use schema::snapshot::{ViewerEntry, ViewerOptions};
 use schema::viewer::Author;
 use schema::{Event, EventBody, RoomId, UserId};
 use store::records::decode;

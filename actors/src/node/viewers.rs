@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use schema::client::{Messages, Status};
 use schema::error::RequestError;
-use schema::frames::{ExtraServerEvent, ViewerPage};
 use schema::server::UserStatus;
+use schema::snapshot::ViewerPage;
 use schema::viewer::MessagePage;
 use schema::{ErrorCode, RoomId, ServerEvent, UserId, limits, rest};
 use store::code_of;
@@ -69,8 +69,7 @@ impl Node {
         // Clients keep the totals with the highest head, so the page must not claim one that this node has yet to announce.
         let head = head.min(counted.head);
         let page = ViewerPage { id, room, from, to, head, messages, totals: counted.totals, own: counted.own, authors };
-        let stand_in = MessagePage { id, room, from, to, head, events: Vec::new(), marks: Vec::new(), authors: Vec::new() };
-        Ok(EncodedEvent::extra(ServerEvent::Messages(stand_in), ExtraServerEvent::ViewerPage(Box::new(page))))
+        Ok(EncodedEvent::new(ServerEvent::ViewerPage(Box::new(page))))
     }
 
     /// Up to `limit` members after `after` who are not offline, and the member to continue after. A short page may not be the last.

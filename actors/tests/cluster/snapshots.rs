@@ -7,11 +7,11 @@ use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::access::{RoomAccess, ViewerSettings};
 use schema::client::{Messages, RoomCommand};
 use schema::content::Custom;
-use schema::frames::{ExtraServerEvent, MessageTotals, OwnReaction, ViewerEntry, ViewerOptions, ViewerSnapshot};
 use schema::peer::Audience;
 use schema::record::RoomAppData;
+use schema::snapshot::{MessageTotals, OwnReaction, ViewerEntry, ViewerOptions, ViewerSnapshot};
 use schema::viewer::SubscriptionStart;
-use schema::{EventBody, RoomId};
+use schema::{EventBody, RoomId, ServerEvent};
 use store::{Expect, RecordsExt};
 
 use crate::support::{ANYONE, TestCluster, TestNode, anonymous, header, post, user};
@@ -36,21 +36,21 @@ async fn snapshot(node: &TestNode, request: ViewerRequest) -> ViewerSnapshot {
     node.node.add_viewers(request.room, 1);
     let frame = node.wait_for(|command| match command {
         WorkerCommand::Viewer(ViewerCommand::Start { connection, subscribed, .. }) if *connection == request.connection => {
-            subscribed.extra_frame().cloned()
+            Some(subscribed.event().clone())
         }
         _ => None,
     });
-    let ExtraServerEvent::Snapshot(snapshot) = frame.await else { panic!("expected a snapshot") };
+    let ServerEvent::Snapshot(snapshot) = frame.await else { panic!("expected a snapshot") };
     *snapshot
 }
 
 /// The frames for viewers of level 5 so far, once the pending ones are sent. Checks that they leave no gap after `cursor`.
-async fn frames(node: &TestNode, mut cursor: u64) -> Vec<ExtraServerEvent> {
+async fn frames(node: &TestNode, mut cursor: u64) -> Vec<ServerEvent> {
     tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time; pending totals become due
     let batches = node.find_all(|command| if let WorkerCommand::Batch { events, .. } = command { Some(events.clone()) } else { None });
     let mut frames = Vec::new();
     for frame in batches.iter().flatten() {
-        if let Some(ExtraServerEvent::ReactionTotals(totals)) = frame.extra_frame() {
+        if let ServerEvent::ReactionTotals(totals) = frame.event() {
             assert!(totals.from <= cursor + 1, "a gap after {cursor}");
             cursor = cursor.max(totals.to);
         }
@@ -58,7 +58,7 @@ async fn frames(node: &TestNode, mut cursor: u64) -> Vec<ExtraServerEvent> {
             assert_eq!(event.seq, cursor + 1);
             cursor = event.seq;
         }
-        frames.extend(frame.extra_frame().cloned());
+        frames.extend(frame.event().updated_snapshot().map(|_| frame.event().clone()));
     }
     frames
 }
@@ -67,12 +67,12 @@ fn likes(totals: &[MessageTotals], seq: u64) -> Option<u32> {
     totals.iter().find(|totals| totals.seq == seq).map(|totals| totals.counts.iter().map(|total| total.count).sum())
 }
 
-fn last_likes(frames: &[ExtraServerEvent], seq: u64) -> Option<u32> {
-    frames.iter().rev().find_map(|frame| if let ExtraServerEvent::ReactionTotals(it) = frame { likes(&it.totals, seq) } else { None })
+fn last_likes(frames: &[ServerEvent], seq: u64) -> Option<u32> {
+    frames.iter().rev().find_map(|frame| if let ServerEvent::ReactionTotals(it) = frame { likes(&it.totals, seq) } else { None })
 }
 
-fn last_options(frames: &[ExtraServerEvent]) -> Option<ViewerOptions> {
-    frames.iter().rev().find_map(|frame| if let ExtraServerEvent::ViewerOptions(it) = frame { Some(it.options.clone()) } else { None })
+fn last_options(frames: &[ServerEvent]) -> Option<ViewerOptions> {
+    frames.iter().rev().find_map(|frame| if let ServerEvent::ViewerOptions(it) = frame { Some(it.options.clone()) } else { None })
 }
 
 fn text(message: &ViewerEntry) -> &str {
@@ -121,10 +121,10 @@ async fn totals_stay_exact_through_a_failover_for_live_resumed_and_late_viewers(
     assert_eq!((cold.start, likes(&cold.totals, goal)), (SubscriptionStart::Skipped, Some(31)));
     assert!(cold.from <= goal && cold.messages.iter().map(text).eq(["goal", "next"]));
     let own = cluster.node(2).find(|command| match command {
-        WorkerCommand::Send { event, .. } => event.extra_frame().cloned(),
+        WorkerCommand::Send { event, .. } => event.event().updated_snapshot().map(|_| event.event().clone()),
         _ => None,
     });
-    assert!(matches!(own, Some(ExtraServerEvent::OwnReactions(it)) if it.own == [OwnReaction { seq: goal, emoji: "👍".into() }]));
+    assert!(matches!(own, Some(ServerEvent::OwnReactions(it)) if it.own == [OwnReaction { seq: goal, emoji: "👍".into() }]));
 }
 
 #[tokio::test(start_paused = true)]
@@ -153,12 +153,12 @@ async fn old_messages_keep_their_pins_edits_and_totals() {
     run(owner, 1, room, RoomCommand::Pin { target: old[2], on: true }).await;
     let live = frames(node, first.head).await;
     assert_eq!(last_likes(&live, old[1]), Some(2));
-    let pin = live.iter().find_map(|frame| if let ExtraServerEvent::Pinned(pin) = frame { Some(pin) } else { None }).unwrap();
+    let pin = live.iter().find_map(|frame| if let ServerEvent::Pinned(pin) = frame { Some(pin) } else { None }).unwrap();
     assert_eq!((text(&pin.message), pin.totals.counts[0].count, pin.authors[0].user), ("pinned later", 1, user(1)));
 
     let request = Messages { id: 1, room, before: Some(old[3] + 1), limit: None };
     let response = node.node.viewer_page(Some(user(3)), request).await.unwrap();
-    let Some(ExtraServerEvent::ViewerPage(page)) = response.extra_frame() else { panic!("expected a page") };
+    let ServerEvent::ViewerPage(page) = response.event() else { panic!("expected a page") };
     assert!(page.messages.iter().map(text).eq(["new rules", "liked later", "pinned later", "paged to"]));
     assert!(old.iter().map(|seq| likes(&page.totals, *seq)).eq([1, 2, 1, 1].map(Some)));
     assert_eq!(page.own, [OwnReaction { seq: old[1], emoji: "👍".into() }]);

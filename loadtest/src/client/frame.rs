@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind};
 
 use bytes::{Buf, Bytes, BytesMut};
 use schema::ClientEvent;
-use schema::frames::heartbeat;
+use schema::heartbeat::heartbeat;
 use schema::wire::Format;
 
 use super::Error;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use schema::error::ErrorEvent;
-use schema::frames::{ExtraServerEvent, ReactionTotals};
 use schema::server::{Gap, Ready};
+use schema::snapshot::{ReactionTotals, ViewerSnapshot};
 use schema::viewer::Subscribed;
 use schema::wire::Format;
 use schema::{ClientEvent, ErrorCode, ServerEvent};
@@ -125,11 +125,8 @@ impl Socket {
                 Err(Error::Closed(code)) => return Ok(Some(Received::Closed(code))),
                 Err(error) => return Err(error),
             };
-            let event = match ServerEvent::decode(self.format, &body) {
-                Ok(event) => Some(event),
-                Err(error) => to_level_4(self.format.decode(&body).map_err(|_| Error::Event(error.0))?),
-            };
-            if let Some(event) = event {
+            let event = ServerEvent::decode(self.format, &body).map_err(|error| Error::Event(error.0))?;
+            if let Some(event) = to_level_4(event) {
                 return Ok(Some(Received::Event(Box::new(event))));
             }
         }
@@ -147,18 +144,48 @@ impl Socket {
     }
 }
 
-/// `ServerEvent` cannot gain variants. A snapshot becomes `subscribed`, and the reactions that totals stand for become a `gap`.
-fn to_level_4(frame: ExtraServerEvent) -> Option<ServerEvent> {
+/// Lets callers treat every viewer alike. A snapshot becomes `subscribed`, and the reactions that totals stand for become a `gap`.
+fn to_level_4(frame: ServerEvent) -> Option<ServerEvent> {
     match frame {
-        ExtraServerEvent::Snapshot(snapshot) => {
-            let header = snapshot.header();
-            let snapshot = *snapshot;
-            let events = snapshot.messages.into_iter().map(|entry| entry.event).chain(snapshot.events).collect();
-            Some(ServerEvent::Subscribed(Box::new(Subscribed { settings: snapshot.settings, events, authors: snapshot.authors, ..header })))
+        ServerEvent::Snapshot(snapshot) => {
+            let ViewerSnapshot {
+                room,
+                installation,
+                heartbeat_ms,
+                settings,
+                access,
+                viewers,
+                head,
+                ordinal,
+                start,
+                from,
+                messages,
+                events,
+                authors,
+                ..
+            } = *snapshot;
+            let events = messages.into_iter().map(|entry| entry.event).chain(events).collect();
+            let marks = Vec::new();
+            let subscribed = Subscribed {
+                room,
+                installation,
+                heartbeat_ms,
+                settings,
+                access,
+                viewers,
+                head,
+                ordinal,
+                start,
+                from,
+                events,
+                marks,
+                authors,
+            };
+            Some(ServerEvent::Subscribed(Box::new(subscribed)))
         }
-        ExtraServerEvent::ReactionTotals(ReactionTotals { room, from, to, .. }) if from <= to => {
-            Some(ServerEvent::Gap(Gap { room, from, to }))
-        }
-        _ => None,
+        ServerEvent::ReactionTotals(ReactionTotals { room, from, to, .. }) if from <= to => Some(ServerEvent::Gap(Gap { room, from, to })),
+        ServerEvent::Heartbeat {} | ServerEvent::ViewerPage(_) => None,
+        update if update.updated_snapshot().is_some() => None,
+        other => Some(other),
     }
 }

@@ -5,7 +5,8 @@ use std::collections::hash_map::{Entry, HashMap};
 use std::ops::Range;
 
 use anyhow::{Context, Result, bail, ensure};
-use schema::frames::{ExtraServerEvent, HEARTBEAT_LEVEL, MessageTotals};
+use schema::heartbeat::HEARTBEAT_LEVEL;
+use schema::snapshot::MessageTotals;
 use schema::viewer::SubscriptionStart;
 use schema::wire::Format;
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent};
@@ -130,13 +131,7 @@ impl Decoder {
 }
 
 fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>) -> Result<Update> {
-    let event = match ServerEvent::decode(Format::Json, message) {
-        Ok(event) => event,
-        Err(error) => {
-            let frame = Format::Json.decode(message).map_err(|_| anyhow::anyhow!("a malformed message: {}", error.0))?;
-            return room.map_or(Ok(Update::Ignored), |room| parse_level_5(frame, room, liked));
-        }
-    };
+    let event = ServerEvent::decode(Format::Json, message).map_err(|error| anyhow::anyhow!("a malformed message: {}", error.0))?;
     Ok(match event {
         ServerEvent::Event(event) => Update::Events(batch(std::slice::from_ref(&event), room.unwrap_or(event.room))?),
         ServerEvent::Events(frame) => Update::Events(batch(&frame.events, room.unwrap_or(frame.room))?),
@@ -166,25 +161,25 @@ fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>) -> Res
         ServerEvent::Behind(behind) => Update::Behind { room: behind.room, head: behind.head },
         ServerEvent::Reconnect(_) => Update::Reconnect,
         ServerEvent::Unsubscribed(frame) => bail!("the server ended the subscription: {:?}", frame.reason),
-        _ => Update::Ignored,
+        other => room.map_or(Ok(Update::Ignored), |room| parse_level_5(other, room, liked))?,
     })
 }
 
-fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>) -> Result<Update> {
+fn parse_level_5(frame: ServerEvent, room: RoomId, liked: Option<u64>) -> Result<Update> {
     let likes = |totals: &[MessageTotals]| -> Option<u64> {
         let entry = totals.iter().find(|entry| Some(entry.seq) == liked)?;
         Some(entry.counts.iter().map(|total| u64::from(total.count)).sum())
     };
     Ok(match frame {
-        ExtraServerEvent::Snapshot(frame) => {
+        ServerEvent::Snapshot(frame) => {
             let events = frame.messages.iter().map(|entry| &entry.event).chain(&frame.events);
             let batch = sparse_batch(events, frame.from..frame.head + 1, room)?;
             let likes = likes(&frame.totals).unwrap_or(0);
             let liveness = Liveness::new(frame.heartbeat_ms, false);
             Update::Snapshot { batch, is_resumed: frame.start == SubscriptionStart::Resumed, likes, liveness }
         }
-        ExtraServerEvent::ReactionTotals(frame) => Update::Totals { seqs: frame.from..frame.to + 1, likes: likes(&frame.totals) },
-        ExtraServerEvent::ViewerPage(page) => {
+        ServerEvent::ReactionTotals(frame) => Update::Totals { seqs: frame.from..frame.to + 1, likes: likes(&frame.totals) },
+        ServerEvent::ViewerPage(page) => {
             let events = page.messages.iter().map(|entry| &entry.event);
             Update::Page { batch: sparse_batch(events, page.from..page.to + 1, room)?, is_backwards: true }
         }

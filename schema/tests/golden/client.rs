@@ -64,6 +64,7 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
         Unsubscribe "unsubscribe" => ClientEvent::Unsubscribe(Unsubscribe { id, room }),
         Renew "renew" => ClientEvent::Renew(Renew { id, token: "access".into(), room: None }),
         Renew "renew_viewer" => ClientEvent::Renew(Renew { id, token: "viewer".into(), room: Some(room) }),
+        Heartbeat "heartbeat" => ClientEvent::Heartbeat {},
         Show "show" => ClientEvent::Show(Show { rooms: vec![room, workspace()] }),
         Show "show_nothing" => ClientEvent::Show(Show { rooms: vec![] }),
         Messages "messages" => ClientEvent::Messages(Messages { id, room, before: None, limit: None }),

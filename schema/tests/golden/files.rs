@@ -42,7 +42,7 @@ pub fn check_msgpack<T: Serialize + DeserializeOwned + PartialEq>(kind: &str, na
     assert!(decoded == *sample, "{kind}/{name}.msgpack.hex decodes to a different value");
     positions::assert_positional_forms_rejected::<T>(&format!("{kind}/{name}"), Format::MessagePack, sample);
     // Client input is decoded strictly even when forwarded, because a session owner cannot act on a field that it does not know.
-    if !matches!(kind, "client" | "extra_client" | "rest") && !name.starts_with("said") {
+    if !matches!(kind, "client" | "rest") && !name.starts_with("said") {
         positions::assert_unknown_fields_ignored::<T>(&format!("{kind}/{name}"), sample);
     }
 }

@@ -8,13 +8,13 @@ mod event;
 mod features;
 mod files;
 mod fold;
-mod frames;
 mod peer;
 mod positions;
 mod record;
 mod rest;
 mod sample;
 mod server;
+mod snapshot;
 
 /// Lists the samples of an enum. It does not compile unless every variant has one.
 macro_rules! samples {

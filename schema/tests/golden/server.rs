@@ -77,6 +77,7 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
             authors: authors(),
         }))
     };
+    let [snapshot, reaction_totals, own_reactions, pinned, viewer_options, viewer_page] = super::snapshot::frames();
     samples!(ServerEvent {
         Ready "ready" => ServerEvent::Ready(ready()),
         Ready "ready_of_many" => ServerEvent::Ready(Ready { nodes: vec!["https://a.example.org".into()], ..ready() }),
@@ -111,8 +112,15 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         StateHash "state_hash" => ServerEvent::StateHash(StateHash { id, room, from: 1, to: 41, hash: "ab".repeat(32) }),
         Signal "signal" => ServerEvent::Signal(Signal { room, user: bob(), kind: "cursor".into(), data: "{\"x\":1}".into() }),
         Draining "draining" => ServerEvent::Draining {},
-        Reconnect "reconnect" => ServerEvent::Reconnect(Reconnect { delay_ms: 1234 }),
+        Reconnect "reconnect" => ServerEvent::Reconnect(Reconnect { delay_ms: 1234, node: None }),
         Rpc "rpc" => ServerEvent::Rpc(RpcResponse { id, data: "{}".into() }),
+        Heartbeat "heartbeat" => ServerEvent::Heartbeat {},
+        Snapshot "snapshot" => snapshot,
+        ReactionTotals "reaction_totals" => reaction_totals,
+        OwnReactions "own_reactions" => own_reactions,
+        Pinned "pinned" => pinned,
+        ViewerOptions "viewer_options" => viewer_options,
+        ViewerPage "viewer_page" => viewer_page,
         Pong "pong" => ServerEvent::Pong(Pong { id }),
         Subscribed "subscribed" => subscribed(SubscriptionStart::Recent, vec![edit.clone()]),
         Subscribed "subscribed_resumed" => subscribed(SubscriptionStart::Resumed, vec![]),

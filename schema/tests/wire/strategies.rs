@@ -293,7 +293,7 @@ fn notification() -> BoxedStrategy<ServerEvent> {
             data
         })),
         Just(ServerEvent::Draining {}),
-        small().prop_map(|delay_ms| ServerEvent::Reconnect(server::Reconnect { delay_ms })),
+        small().prop_map(|delay_ms| ServerEvent::Reconnect(server::Reconnect { delay_ms, node: None })),
     ]
     .boxed()
 }

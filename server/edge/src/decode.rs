@@ -6,7 +6,6 @@ use std::collections::HashMap;
 
 use schema::client::{ClientEvent, Create, Settings};
 use schema::error::ErrorEvent;
-use schema::frames::ExtraClientEvent;
 use schema::limits;
 use schema::wire::{DecodeError, Format};
 use schema::{ErrorCode, RoomSettings};
@@ -41,18 +40,6 @@ pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, ErrorEvent> {
     }
 }
 
-/// Tries the frames that `ClientEvent` lacks, after `decode` has returned `refusal`.
-pub(crate) fn decode_extra(format: Format, bytes: &[u8], refusal: ErrorEvent) -> Result<ExtraClientEvent, ErrorEvent> {
-    if refusal.code != ErrorCode::UnknownEvent {
-        return Err(refusal);
-    }
-    match format.decode(bytes) {
-        Ok(event) => Ok(event),
-        Err(error) if is_unknown_event(&error) => Err(refusal),
-        Err(error) => Err(ErrorEvent { message: error.0, ..ErrorEvent::new(refusal.id, ErrorCode::BadRequest) }),
-    }
-}
-
 /// An error inside an event starts with the field's name, so this prefix means an unknown event type.
 fn is_unknown_event(error: &DecodeError) -> bool {
     error.0.starts_with("unknown variant")
@@ -74,7 +61,7 @@ fn request_id(format: Format, bytes: &[u8]) -> u32 {
 
 pub fn event_policy(event: &ClientEvent) -> EventPolicy {
     let (id, is_rated) = match event {
-        ClientEvent::Hello(_) => (None, false),
+        ClientEvent::Hello(_) | ClientEvent::Heartbeat {} => (None, false),
         ClientEvent::Post(e) => (Some(e.id), true),
         ClientEvent::Edit(e) => (Some(e.id), true),
         ClientEvent::Delete(e) => (Some(e.id), true),

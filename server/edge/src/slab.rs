@@ -6,7 +6,7 @@
 
 use std::net::{IpAddr, TcpStream};
 
-use schema::frames::HEARTBEAT_LEVEL;
+use schema::heartbeat::HEARTBEAT_LEVEL;
 use schema::wire::Format;
 use schema::{ConnectionId, UserId};
 

@@ -65,8 +65,5 @@ pub fn golden(root: &Path, kind: &str) -> Result<Vec<(String, Value)>> {
             files.insert(name.to_owned(), value);
         }
     }
-    if matches!(kind, "client" | "server") {
-        files.extend(golden(root, &format!("extra_{kind}"))?);
-    }
     Ok(files.into_iter().collect())
 }

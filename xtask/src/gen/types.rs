@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schema::frames::{ExtraClientEvent, ExtraServerEvent, ReconnectTo};
 use schema::routes::{Body, ROUTES};
 use schema::{client::ClientEvent, rest, server::ServerEvent};
 use schemars::generate::{SchemaGenerator, SchemaSettings};
@@ -45,7 +44,6 @@ impl Types {
     pub fn collect() -> Self {
         let client = definitions(SchemaSettings::draft2020_12().for_deserialize(), |g| {
             g.subschema_for::<ClientEvent>();
-            g.subschema_for::<ExtraClientEvent>();
             // No request has this type any more, but the SDK has released it as `ClientRoomAccess`.
             g.subschema_for::<schema::access::RoomAccess>();
             for body in ROUTES.iter().filter_map(|route| route.request) {
@@ -54,8 +52,6 @@ impl Types {
         });
         let server = definitions(SchemaSettings::draft2020_12().for_serialize(), |g| {
             g.subschema_for::<ServerEvent>();
-            g.subschema_for::<ExtraServerEvent>();
-            g.subschema_for::<ReconnectTo>();
             for body in ROUTES.iter().filter_map(|route| route.response) {
                 (body.register)(g);
             }
@@ -71,11 +67,6 @@ impl Types {
                 types.all.insert(types.name(direction, &name), schema);
             }
         }
-        merge_extra_variants(&mut types.all, "ClientEvent");
-        merge_extra_variants(&mut types.all, "ServerEvent");
-        // Only Rust needs a second type for a released frame that has gained a field.
-        let reconnect = types.all.remove("ReconnectTo").expect("ReconnectTo was collected");
-        types.all.insert("Reconnect".to_owned(), reconnect);
         // The crate uses a string so that it can hold a newer node's code, but the value is always an `ErrorCode`.
         types.all.get_mut("Problem").expect("Problem was collected")["properties"]["code"] =
             serde_json::json!({ "$ref": format!("{REF_PREFIX}ErrorCode") });
@@ -104,13 +95,6 @@ impl Types {
             _ => {}
         }
     }
-}
-
-/// Only Rust needs a second type for the frames of later releases.
-fn merge_extra_variants(all: &mut Schemas, union: &str) {
-    let extra = all.remove(&format!("Extra{union}")).expect("the extra frames were collected");
-    let variants = all.get_mut(union).and_then(|schema| schema["oneOf"].as_array_mut()).expect("an event is a union");
-    variants.extend(extra["oneOf"].as_array().expect("an event is a union").iter().cloned());
 }
 
 /// Optional fields are omitted and never `null`. The server writes them that way, and clients should too.

@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use schema::access::RoomAccess;
-use schema::frames::ViewerOptions;
+use schema::snapshot::ViewerOptions;
 use schema::viewer::{Authors, Subscribed, SubscriptionStart};
 use schema::{Event, InstallationId, RoomId, ServerEvent, UserId};
 use tokio::sync::Notify;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use schema::frames::{ExtraServerEvent, MessageTotals, OwnReaction, ViewerOptions, ViewerOptionsUpdate, ViewerPin};
-use schema::{RoomId, UserId};
+use schema::snapshot::{MessageTotals, OwnReaction, ViewerOptions, ViewerOptionsUpdate, ViewerPin};
+use schema::{RoomId, ServerEvent, UserId};
 use tokio::sync::Notify;
 
 use super::audience::{Audience, Stream};
@@ -87,7 +87,7 @@ impl Audience {
     }
 
     /// Returns the frames that announce the result.
-    fn finish_load(&mut self, load: &Load, result: LoadResult) -> Vec<ExtraServerEvent> {
+    fn finish_load(&mut self, load: &Load, result: LoadResult) -> Vec<ServerEvent> {
         let room = load.room;
         let mut frames = Vec::new();
         self.is_loading = false;
@@ -97,14 +97,14 @@ impl Audience {
             for Pin { message, author } in window.summary.end_read(wanted, result.loaded) {
                 let totals = window.summary.totals.get(message.event.seq);
                 let pin = ViewerPin { room, head: window.head(), message, totals, authors: Vec::from_iter(author) };
-                frames.push(ExtraServerEvent::Pinned(Box::new(pin)));
+                frames.push(ServerEvent::Pinned(Box::new(pin)));
             }
         }
         if load.access_seq == Some(self.access.0) {
             self.wants_options |= result.options.is_none();
             if let Some(options) = result.options.filter(|options| self.options.as_ref() != Some(options)) {
                 self.options = Some(options.clone());
-                frames.push(ExtraServerEvent::ViewerOptions(ViewerOptionsUpdate { room, options }));
+                frames.push(ServerEvent::ViewerOptions(ViewerOptionsUpdate { room, options }));
             }
         }
         self.clear_frames();

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use schema::frames::{ExtraServerEvent, OwnReactions, ReactionTotals, ViewerSnapshot};
+use schema::snapshot::{OwnReactions, ReactionTotals, ViewerSnapshot};
 use schema::viewer::SubscriptionStart;
 use schema::{Event, RoomId, ServerEvent, UserId};
 use tokio::time::Instant;
@@ -65,9 +65,7 @@ impl Audience {
             totals: summary.totals.list(&summary.covered(totals_from)),
             authors,
         };
-        // The I/O worker reads the header to start the subscription.
-        let header = ServerEvent::Subscribed(Box::new(snapshot.header()));
-        let frame = EncodedEvent::extra(header, ExtraServerEvent::Snapshot(Box::new(snapshot)));
+        let frame = EncodedEvent::new(ServerEvent::Snapshot(Box::new(snapshot)));
         if self.snapshots.len() >= FRAMES_MAX {
             self.snapshots.clear();
         }
@@ -77,12 +75,12 @@ impl Audience {
 
     /// The frame that follows a snapshot, if the user has reacted to any message that it covers.
     pub fn own_reactions(&self, snapshot: &EncodedEvent, user: UserId) -> Option<EncodedEvent> {
-        let (Stream::Ready(window), Some(ExtraServerEvent::Snapshot(snapshot))) = (&self.stream, snapshot.extra_frame()) else {
+        let (Stream::Ready(window), ServerEvent::Snapshot(snapshot)) = (&self.stream, snapshot.event()) else {
             return None;
         };
         let room = snapshot.room;
         let own = window.summary.totals.own(&window.summary.covered(snapshot.totals_from), user);
-        (!own.is_empty()).then(|| EncodedEvent::for_viewers(room, ExtraServerEvent::OwnReactions(OwnReactions { room, own })))
+        (!own.is_empty()).then(|| EncodedEvent::new(ServerEvent::OwnReactions(OwnReactions { room, own })))
     }
 
     fn has_unannounced_reactions(&self) -> bool {
@@ -94,7 +92,7 @@ impl Audience {
     }
 
     /// The frame that takes viewers past the latest reactions, unless it would tell them nothing.
-    fn reaction_totals(&mut self, room: RoomId, with_totals: bool) -> Option<ExtraServerEvent> {
+    fn reaction_totals(&mut self, room: RoomId, with_totals: bool) -> Option<ServerEvent> {
         let Stream::Ready(window) = &mut self.stream else { return None };
         let totals = if with_totals { window.summary.totals.take_changes() } else { Vec::new() };
         if totals.is_empty() && !window.has_unannounced_seqs() {
@@ -106,7 +104,7 @@ impl Audience {
         }
         let (from, to) = window.announce_seqs();
         self.snapshots.clear();
-        Some(ExtraServerEvent::ReactionTotals(ReactionTotals { room, from, to, totals }))
+        Some(ServerEvent::ReactionTotals(ReactionTotals { room, from, to, totals }))
     }
 }
 
@@ -131,8 +129,8 @@ impl Entry {
         }
     }
 
-    pub(super) fn send_to_viewers(&self, room: RoomId, frame: ExtraServerEvent, outgoing: &mut Outgoing) {
-        let frame = EncodedEvent::for_viewers(room, frame);
+    pub(super) fn send_to_viewers(&self, room: RoomId, frame: ServerEvent, outgoing: &mut Outgoing) {
+        let frame = EncodedEvent::new(frame);
         for (worker, _) in &self.workers {
             outgoing.add(*worker, WorkerCommand::Batch { room, events: vec![frame.clone()], removed: None });
         }

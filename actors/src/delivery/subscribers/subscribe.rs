@@ -10,7 +10,7 @@ use schema::access::{RoomAccess, ViewerPolicy};
 use schema::error::RequestError;
 use schema::limits::RESUME_ROOM_EVENTS_MAX;
 use schema::viewer::SubscriptionStart;
-use schema::{ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
+use schema::{ConnectionId, ErrorCode, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::Subscribers;
@@ -111,8 +111,7 @@ impl PendingJoin<'_> {
             let Some(subscribed) = first_frame(audience, room, view, entry.viewers, after, node) else {
                 return Step::Refresh(Confirmation::Recent);
             };
-            let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("the audience builds a `subscribed` frame") };
-            let start = frame.start;
+            let (.., start) = subscribed.event().subscription_start().expect("the audience builds the first frame of a subscription");
             let own = user.and_then(|user| audience.own_reactions(&subscribed, user));
             self.add(entry, connection, WorkerCommand::Viewer(ViewerCommand::Start { connection, id, lease, subscribed }));
             queue.push_all(own.map(|event| WorkerCommand::Send { connection, event }));

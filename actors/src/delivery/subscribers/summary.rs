@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use schema::frames::ViewerEntry;
+use schema::snapshot::ViewerEntry;
 use schema::viewer::Author;
 use schema::{Event, EventBody};
 

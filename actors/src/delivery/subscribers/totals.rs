@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use schema::frames::{EmojiTotal, MessageTotals, OwnReaction};
+use schema::snapshot::{EmojiTotal, MessageTotals, OwnReaction};
 use schema::{Event, EventBody, UserId};
 
 /// The emoji of one message that viewers are sent.

@@ -176,7 +176,7 @@ fn a_user_pings_a_server_that_sends_no_heartbeats_and_leaves_a_silent_one() {
 fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
     let mut fixture = Fixture::new();
     let sent = fixture.act(ActionKind::Post);
-    fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000 }));
+    fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000, node: None }));
     assert!(fixture.act(ActionKind::Post).is_empty());
     assert_eq!((fixture.core.awaits_response(), fixture.core.reconnect_delay()), (true, Some(Duration::ZERO)));
     fixture.commit(&sent[0]);
@@ -186,7 +186,7 @@ fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
     let (_, sent) = fixture.connect();
     assert_eq!(sent.len(), 1);
     fixture.receive(ok(&sent[0], 3));
-    fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000 }));
+    fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000, node: None }));
     assert_eq!((fixture.core.awaits_response(), fixture.core.reconnect_delay()), (false, Some(Duration::from_secs(7))));
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use schema::client::Resume;
 use schema::error::ErrorEvent;
-use schema::frames::{HEARTBEAT_LEVEL, ReconnectFrame};
+use schema::heartbeat::HEARTBEAT_LEVEL;
 use schema::server::{History, Ready, RoomState};
 use schema::{Cmid, Event, EventBody, RoomId, ServerEvent};
 
@@ -38,14 +38,7 @@ impl Core {
         match peek_frame(body, self.format) {
             PeekedFrame::Delivered { room, seq, hash } => self.on_delivered(now_us, room, seq, hash, body, accounting, fx),
             PeekedFrame::Acked { id, seq } => self.on_ok(now_us, id, seq, accounting, fx),
-            PeekedFrame::Other(event) => {
-                if matches!(*event, ServerEvent::Reconnect(_))
-                    && let Ok(ReconnectFrame::Reconnect(request)) = self.format.decode::<ReconnectFrame>(body)
-                {
-                    self.requested_node = request.node.map(String::into_boxed_str);
-                }
-                self.on_server_event(now_us, *event, accounting, fx);
-            }
+            PeekedFrame::Other(event) => self.on_server_event(now_us, *event, accounting, fx),
             PeekedFrame::Malformed(reason) => {
                 let description = format!("user {} received a malformed message: {reason}", self.number);
                 accounting.ledger.violations.add(ViolationKind::Wrong, RoomId::default(), None, description);
@@ -60,7 +53,10 @@ impl Core {
             ServerEvent::Room(state) => self.on_room(&state, accounting, fx),
             ServerEvent::History(page) => self.on_page(now_us, page, accounting, fx),
             ServerEvent::Pong(pong) => self.on_query_response(pong.id, now_us, accounting),
-            ServerEvent::Reconnect(reconnect) => self.requested_delay = Some(Duration::from_millis(reconnect.delay_ms.into())),
+            ServerEvent::Reconnect(reconnect) => {
+                self.requested_delay = Some(Duration::from_millis(reconnect.delay_ms.into()));
+                self.requested_node = reconnect.node.map(String::into_boxed_str);
+            }
             ServerEvent::Gap(gap) => {
                 self.record(fx, || Entry::Gap { room: gap.room, from: gap.from, to: gap.to });
                 let Some(room_index) = self.room_index(gap.room, accounting) else { return };

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 
 use actors::worker_queue::{ViewerCommand, WorkerCommand};
-use schema::{ConnectionId, RoomId, ServerEvent};
+use schema::{ConnectionId, RoomId};
 
 use super::IoWorker;
 use super::fan_out::FanOut;
@@ -75,13 +75,11 @@ impl IoWorker {
                 Work::Trace(..) | Work::Command(WorkerCommand::Page { .. }) => must_follow,
                 Work::Command(WorkerCommand::Viewer(ViewerCommand::Start { subscribed, .. })) => {
                     self.deferred.holds_room |= must_follow;
-                    must_follow || holds_room && matches!(subscribed.event(), ServerEvent::Subscribed(frame) if frame.room == busy)
+                    must_follow || holds_room && subscribed.event().subscription_start().is_some_and(|(room, ..)| room == busy)
                 }
                 Work::Command(WorkerCommand::Viewer(ViewerCommand::Stop { room, .. })) => must_follow || holds_room && *room == busy,
                 // `own_reactions` must follow its snapshot.
-                Work::Command(WorkerCommand::Send { event, .. }) if event.extra_frame().is_some() => {
-                    holds_room && matches!(event.event(), ServerEvent::Events(stand_in) if stand_in.room == busy)
-                }
+                Work::Command(WorkerCommand::Send { event, .. }) => holds_room && event.event().updated_snapshot() == Some(busy),
                 Work::Command(
                     WorkerCommand::Batch { room, removed: None, .. }
                     | WorkerCommand::Ephemeral { room, .. }
@@ -117,7 +115,7 @@ impl IoWorker {
                 | WorkerCommand::Viewer(ViewerCommand::Stop { connection, room, .. }) => is_subscribed(connection, *room),
                 WorkerCommand::Page { connection, page, .. } => is_subscribed(connection, page.room),
                 WorkerCommand::Viewer(ViewerCommand::Start { connection, subscribed, .. }) => {
-                    matches!(subscribed.event(), ServerEvent::Subscribed(frame) if is_subscribed(connection, frame.room))
+                    subscribed.event().subscription_start().is_some_and(|(room, ..)| is_subscribed(connection, room))
                 }
                 WorkerCommand::Batch { room, removed: Some(_), .. }
                 | WorkerCommand::CloseSubscribers { room, .. }

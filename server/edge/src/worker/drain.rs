@@ -94,7 +94,7 @@ impl IoWorker {
         let Some(entry) = self.slab.get(index).filter(|entry| entry.phase == Phase::Live) else { return false };
         let is_idle = entry.in_flight == 0;
         self.slab.at(index).draining = true;
-        self.send_event(index, &ServerEvent::Reconnect(Reconnect { delay_ms }));
+        self.send_event(index, &ServerEvent::Reconnect(Reconnect { delay_ms, node: None }));
         if is_idle {
             self.close(index, CloseCode::Drain);
         } else {

@@ -1,7 +1,7 @@
 //! Decides whether a connection gets a room's reactions as events, as totals, or as both.
 
 use actors::worker_queue::EncodedEvent;
-use schema::frames::SNAPSHOT_LEVEL;
+use schema::snapshot::SNAPSHOT_LEVEL;
 use schema::{Event, EventBody};
 
 use crate::rooms::Subscriber;
@@ -30,7 +30,7 @@ impl Feed {
 
     pub fn includes(self, frame: &EncodedEvent) -> bool {
         match self {
-            Self::Events => frame.extra_frame().is_none(),
+            Self::Events => frame.event().updated_snapshot().is_none(),
             // Reactions share a frame only with other reactions.
             Self::Totals => !matches!(frame.events().first(), Some(Event { body: EventBody::React { .. }, .. })),
             Self::Both => true,

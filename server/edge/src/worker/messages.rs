@@ -3,14 +3,13 @@
 use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::client::ClientEvent;
 use schema::error::ErrorEvent;
-use schema::frames::{ExtraClientEvent, heartbeat};
+use schema::heartbeat::heartbeat;
 use schema::server::Pong;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
-use serde::Serialize;
 
 use super::IoWorker;
-use crate::decode::{decode, decode_extra, event_policy};
+use crate::decode::{decode, event_policy};
 use crate::frame::{Opcode, frame_bytes, write_frame};
 use crate::outbox::Outbox;
 use crate::slab::Phase;
@@ -51,14 +50,12 @@ impl IoWorker {
             Ok(ClientEvent::Subscribe(request)) if phase == Phase::AwaitingHello => self.open_anonymous(index, request),
             Err(refusal) if phase == Phase::AwaitingHello => self.close_with(index, CloseCode::BadHello.number(), &refusal.message),
             Ok(_) if phase == Phase::AwaitingHello => self.close(index, CloseCode::BadHello),
+            Ok(ClientEvent::Heartbeat {}) => self.read_window.answered(),
             Ok(event) => self.handle_event(index, event),
-            Err(refusal) => match decode_extra(format, bytes, refusal) {
-                Ok(ExtraClientEvent::Heartbeat {}) => self.read_window.answered(),
-                Err(refusal) => {
-                    self.metrics.bad_requests.increment(1);
-                    self.send_event(index, &ServerEvent::Error(refusal));
-                }
-            },
+            Err(refusal) => {
+                self.metrics.bad_requests.increment(1);
+                self.send_event(index, &ServerEvent::Error(refusal));
+            }
         }
     }
 
@@ -145,13 +142,13 @@ impl IoWorker {
     }
 
     /// Sends an event from the worker itself to one connection.
-    pub(super) fn send_event(&mut self, index: u32, event: &impl Serialize) {
+    pub(super) fn send_event(&mut self, index: u32, event: &ServerEvent) {
         let frame = encode_frame(self.slab.at(index).format, event);
         self.send_frame(index, frame.into());
     }
 }
 
-pub(super) fn encode_frame(format: Format, event: &impl Serialize) -> Vec<u8> {
+pub(super) fn encode_frame(format: Format, event: &ServerEvent) -> Vec<u8> {
     frame_of(opcode(format), &format.encode(event))
 }
 

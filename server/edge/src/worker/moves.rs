@@ -2,7 +2,8 @@
 
 use std::sync::atomic::Ordering;
 
-use schema::frames::{ReconnectFrame, ReconnectTo};
+use schema::ServerEvent;
+use schema::server::Reconnect;
 
 use super::IoWorker;
 use crate::slab::Phase;
@@ -27,7 +28,7 @@ impl IoWorker {
             return;
         }
         let mut remaining = self.handle.moves.swap(0, Ordering::Relaxed);
-        let request = ReconnectFrame::Reconnect(ReconnectTo { delay_ms: 0, node: self.handle.move_target.lock().clone() });
+        let request = ServerEvent::Reconnect(Reconnect { delay_ms: 0, node: self.handle.move_target.lock().clone() });
         let index_count = self.slab.index_count();
         for _ in 0..index_count.min(SCANNED_MAX) {
             if remaining == 0 {

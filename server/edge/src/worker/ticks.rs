@@ -125,7 +125,7 @@ impl IoWorker {
     }
 
     pub(super) fn hold_events(&mut self, room: RoomId, events: Vec<EncodedEvent>) {
-        if events.iter().any(|event| event.extra_frame().is_some()) {
+        if events.iter().any(|event| event.event().updated_snapshot().is_some()) {
             self.ticks.with_totals.insert(room);
         }
         let has_totals = self.ticks.with_totals.contains(&room);

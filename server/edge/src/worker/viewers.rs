@@ -95,9 +95,7 @@ impl IoWorker {
     }
 
     fn start_viewing(&mut self, connection: ConnectionId, id: u32, lease: Option<Lease>, subscribed: EncodedEvent) {
-        let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("a subscription starts with `subscribed`") };
-        let room = frame.room;
-        let head = frame.head;
+        let (room, head, _) = subscribed.event().subscription_start().expect("a subscription starts with `subscribed` or `snapshot`");
         let has_space = self.has_space_for_snapshot(connection);
         let Some(index) = self.slab.find(connection) else { return self.report_unsubscribed(room) };
         if !has_space {

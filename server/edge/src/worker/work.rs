@@ -256,6 +256,7 @@ impl IoWorker {
                 (true, Kind::Chunk(Class::Direct))
             }
             ServerEvent::Messages(page) => (true, Kind::Page { id: page.id, end: None }),
+            ServerEvent::ViewerPage(page) => (true, Kind::Page { id: page.id, end: None }),
             ServerEvent::Error(refusal) => (refusal.id != 0, Kind::Chunk(Class::Direct)),
             ServerEvent::Typing(_)
             | ServerEvent::Presence(_)

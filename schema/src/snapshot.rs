@@ -1,5 +1,4 @@
-//! The WebSocket frames that 0.3.0 lacks. `ClientEvent` and `ServerEvent` are released and cannot gain variants, so a decoder tries these
-//! types for a tag that they do not have. The API documents show them as variants of the released types.
+//! The frames for viewers at protocol level 5: a snapshot of the room, and reaction totals in place of single reactions.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,51 +8,12 @@ use crate::content::Custom;
 use crate::event::{Event, RoomSettings};
 use crate::id::{InstallationId, RoomId};
 use crate::server::server_events;
-use crate::viewer::{Author, Subscribed, SubscriptionStart};
-use crate::wire::Format;
+use crate::viewer::{Author, SubscriptionStart};
 
-/// From this protocol level on, the server sends `heartbeat` and clients need not ping.
-pub const HEARTBEAT_LEVEL: u16 = 5;
 /// From this protocol level on, a viewer starts with `snapshot` and gets `reaction_totals` instead of `react` events.
 pub const SNAPSHOT_LEVEL: u16 = 5;
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum ExtraClientEvent {
-    /// Answer the server's `heartbeat`. No response. Requires level 5.
-    Heartbeat {},
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
-#[serde(rename_all = "snake_case")]
-pub enum ExtraServerEvent {
-    /// The client has been silent. Answer with `heartbeat` at once. Requires level 5.
-    Heartbeat {},
-    Snapshot(Box<ViewerSnapshot>),
-    ReactionTotals(ReactionTotals),
-    OwnReactions(OwnReactions),
-    Pinned(Box<ViewerPin>),
-    ViewerOptions(ViewerOptionsUpdate),
-    ViewerPage(Box<ViewerPage>),
-}
-
-/// The `reconnect` frame with the fields that its released type lacks. `ServerEvent` decodes it without them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ReconnectFrame {
-    Reconnect(ReconnectTo),
-}
-
 server_events! {
-    /// Close the connection and reconnect after this delay.
-    ReconnectTo {
-        delay_ms: u32,
-        /// The origin of a node that has room. Try it first if it is configured or was in `ready.nodes`, and otherwise ignore it.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        node: Option<String>,
-    }
     /// Follows the `ok` for `subscribe` at level 5, in place of `subscribed`: the room's state as of `head`.
     ViewerSnapshot {
         room: RoomId,
@@ -130,62 +90,5 @@ server_events! {
         totals: Vec<MessageTotals>,
         own: Vec<OwnReaction>,
         authors: Vec<Author>,
-    }
-}
-
-impl ViewerSnapshot {
-    /// The `subscribed` frame with the same position and access, but without settings, events and authors.
-    pub fn header(&self) -> Subscribed {
-        let Self { room, installation, heartbeat_ms, access, viewers, head, ordinal, start, from, .. } = *self;
-        Subscribed {
-            room,
-            installation,
-            heartbeat_ms,
-            settings: RoomSettings::default(),
-            access,
-            viewers,
-            head,
-            ordinal,
-            start,
-            from,
-            events: Vec::new(),
-            marks: Vec::new(),
-            authors: Vec::new(),
-        }
-    }
-}
-
-/// The encoded `heartbeat` of both directions. Comparing with it is much cheaper than decoding, but a client may encode it differently.
-pub fn heartbeat(format: Format) -> &'static [u8] {
-    match format {
-        Format::Json => br#"{"heartbeat":{}}"#,
-        Format::MessagePack => b"\x81\xa9heartbeat\x80",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::ServerEvent;
-    use crate::server::Reconnect;
-
-    #[test]
-    fn a_reconnect_that_names_a_node_is_an_ordinary_one_for_the_released_type() {
-        let released = ServerEvent::Reconnect(Reconnect { delay_ms: 7 });
-        let frame = |node: Option<&str>| ReconnectFrame::Reconnect(ReconnectTo { delay_ms: 7, node: node.map(str::to_owned) });
-        for format in [Format::Json, Format::MessagePack] {
-            let named = format.encode(&frame(Some("https://a.example")));
-            assert_eq!(ServerEvent::decode(format, &named).unwrap(), released);
-            assert_eq!(format.decode::<ReconnectFrame>(&named).unwrap(), frame(Some("https://a.example")));
-            assert_eq!(format.encode(&frame(None)), format.encode(&released));
-        }
-    }
-
-    #[test]
-    fn the_constant_is_the_encoding_of_both_directions() {
-        for format in [Format::Json, Format::MessagePack] {
-            assert_eq!(&format.encode(&ExtraClientEvent::Heartbeat {})[..], heartbeat(format));
-            assert_eq!(&format.encode(&ExtraServerEvent::Heartbeat {})[..], heartbeat(format));
-        }
     }
 }

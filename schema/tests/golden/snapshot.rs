@@ -1,31 +1,15 @@
-//! Samples of the WebSocket frames that 0.3.0 lacks.
+//! Samples of the frames for viewers at protocol level 5.
 
-use schema::EventBody;
+use schema::{EventBody, ServerEvent};
 use schema::access::ViewerBudget;
 use schema::event::Message;
-use schema::frames::{
-    EmojiTotal, ExtraClientEvent, ExtraServerEvent, MessageTotals, OwnReaction, OwnReactions, ReactionTotals, ViewerEntry, ViewerOptions,
-    ViewerOptionsUpdate, ViewerPage, ViewerPin, ViewerSnapshot,
-};
+use schema::snapshot::{EmojiTotal, MessageTotals, OwnReaction, OwnReactions, ReactionTotals, ViewerEntry, ViewerOptions, ViewerOptionsUpdate, ViewerPage, ViewerPin, ViewerSnapshot};
 use schema::viewer::{Author, SubscriptionStart};
 
 use super::event::{access, settings};
 use super::sample::{AT, ann, event, installation, room};
-use super::{files, samples};
 
-#[test]
-fn extra_client_events_match_the_golden_files() {
-    let samples = samples!(ExtraClientEvent {
-        Heartbeat "heartbeat" => ExtraClientEvent::Heartbeat {},
-    });
-    for (name, event) in &samples {
-        files::check("extra_client", name, event);
-    }
-    files::check_all_decode::<ExtraClientEvent>("extra_client", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
-}
-
-#[test]
-fn extra_server_events_match_the_golden_files() {
+pub fn frames() -> [ServerEvent; 6] {
     let room = room();
     let body = EventBody::Message(Message { text: "Goal".into(), rewritten: true, ..Message::default() });
     let message = || ViewerEntry { event: event(41, 30, body.clone()), edited_at: Some(AT + 60) };
@@ -72,17 +56,12 @@ fn extra_server_events_match_the_golden_files() {
         authors: authors(),
     };
     let reactions = ReactionTotals { room, from: 44, to: 643, totals: vec![totals()] };
-    let samples = samples!(ExtraServerEvent {
-        Heartbeat "heartbeat" => ExtraServerEvent::Heartbeat {},
-        Snapshot "snapshot" => ExtraServerEvent::Snapshot(Box::new(snapshot)),
-        ReactionTotals "reaction_totals" => ExtraServerEvent::ReactionTotals(reactions),
-        OwnReactions "own_reactions" => ExtraServerEvent::OwnReactions(OwnReactions { room, own: own() }),
-        Pinned "pinned" => ExtraServerEvent::Pinned(Box::new(pin)),
-        ViewerOptions "viewer_options" => ExtraServerEvent::ViewerOptions(ViewerOptionsUpdate { room, options }),
-        ViewerPage "viewer_page" => ExtraServerEvent::ViewerPage(Box::new(page)),
-    });
-    for (name, event) in &samples {
-        files::check("extra_server", name, event);
-    }
-    files::check_all_decode::<ExtraServerEvent>("extra_server", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+    [
+        ServerEvent::Snapshot(Box::new(snapshot)),
+        ServerEvent::ReactionTotals(reactions),
+        ServerEvent::OwnReactions(OwnReactions { room, own: own() }),
+        ServerEvent::Pinned(Box::new(pin)),
+        ServerEvent::ViewerOptions(ViewerOptionsUpdate { room, options }),
+        ServerEvent::ViewerPage(Box::new(page)),
+    ]
 }
