@@ -54,7 +54,7 @@ pub struct Calls {
 }
 
 impl Calls {
-    pub fn start_with_relays(
+    pub fn start(
         host: Host,
         moderation: Moderation,
         notifier: Arc<Notifier>,

@@ -55,12 +55,8 @@ pub struct Documents {
 
 impl Documents {
     /// Moderation must be running, because the permission decision depends on it.
-    pub fn start(host: &Host, moderation: Moderation) -> Arc<Self> {
-        Self::start_with_quota(host, moderation, 0)
-    }
-
     /// `user_bytes_max` is the quota that documents share with files. 0 means unlimited.
-    pub fn start_with_quota(host: &Host, _: Moderation, user_bytes_max: u64) -> Arc<Self> {
+    pub fn start(host: &Host, _: Moderation, user_bytes_max: u64) -> Arc<Self> {
         let documents = Arc::new(Self {
             host: host.clone(),
             access: Access::new(host.clone()),

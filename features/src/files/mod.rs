@@ -97,11 +97,7 @@ struct Inner {
 }
 
 impl Files {
-    pub fn start(host: Host, settings: Settings, tasks: &mut JoinSet<()>) -> Self {
-        Self::start_with_vips(host, settings, None, tasks)
-    }
-
-    pub fn start_with_vips(host: Host, settings: Settings, vips: Option<Vips>, tasks: &mut JoinSet<()>) -> Self {
+    pub fn start(host: Host, settings: Settings, vips: Option<Vips>, tasks: &mut JoinSet<()>) -> Self {
         let files = Self(Arc::new(Inner {
             vips,
             location_locks: Default::default(),

@@ -52,7 +52,7 @@ impl Stage {
             scratch_dir: folder.path().to_owned(),
             reserve_bytes: 0,
         };
-        let files = Files::start(host.clone(), settings, &mut JoinSet::new());
+        let files = Files::start(host.clone(), settings, None, &mut JoinSet::new());
         let owner = user(host).await;
         let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
         Self { host: host.clone(), files, owner, room, _folder: folder }

@@ -44,7 +44,7 @@ fn an_old_attachment_loses_its_location_and_a_folder_file_keeps_it() {
         reserve_bytes: 0,
     };
     let mut tasks = JoinSet::new();
-    let files = node.runtime.block_on(async { Files::start(node.host.clone(), settings, &mut tasks) });
+    let files = node.runtime.block_on(async { Files::start(node.host.clone(), settings, None, &mut tasks) });
     let content = |id| {
         node.runtime.block_on(async {
             let (file, _) = store.fetch::<FileRecord>(FileRecord::key_of(id)).await.unwrap().unwrap();

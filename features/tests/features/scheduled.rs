@@ -34,7 +34,7 @@ fn serve(node: &Process) -> Scheduled {
         reserve_bytes: 0,
     };
     let hook = BeforeSend::new(Registry::new(node.host.clone()), outbound(), AppData::new(node.host.clone()));
-    Scheduled::new(node.host.clone(), hook, Files::start(node.host.clone(), settings, &mut JoinSet::new()))
+    Scheduled::new(node.host.clone(), hook, Files::start(node.host.clone(), settings, None, &mut JoinSet::new()))
 }
 
 /// `meanwhile` runs between the post and the retry. User 1 owns the room, and user 2 is the author.

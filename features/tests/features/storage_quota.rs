@@ -37,7 +37,7 @@ fn fill_quota() -> (usize, usize) {
     };
     node.runtime.block_on(async {
         let host = &node.host;
-        let files = Files::start(host.clone(), settings, &mut JoinSet::new());
+        let files = Files::start(host.clone(), settings, None, &mut JoinSet::new());
         let owner = user(host).await;
         let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
         let upload = || {

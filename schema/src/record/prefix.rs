@@ -1,4 +1,4 @@
-//! The kinds of record that were added after [`Table`] was frozen. Each has a prefix of the partition key in an existing table.
+//! The kinds of record that share a [`Table`] with others, so that they need no CQL migration. Each has a prefix of the partition key.
 
 use super::{Key, Table};
 

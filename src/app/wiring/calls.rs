@@ -31,5 +31,5 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, notifier: &Arc<Notifi
         ring_time: Duration::from_secs(ring_s.into()),
         participant_timeout: Duration::from_secs(participant_timeout_s.into()),
     };
-    Calls::start_with_relays(cx.host.clone(), moderation.clone(), notifier.clone(), config, relays, &mut cx.tasks)
+    Calls::start(cx.host.clone(), moderation.clone(), notifier.clone(), config, relays, &mut cx.tasks)
 }

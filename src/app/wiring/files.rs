@@ -13,7 +13,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<Files> {
     if settings.storage.is_none() {
         cx.health.add_limitation("files", "uploads, pictures and data exports are off; set files.s3_bucket or a shared files.dir");
     }
-    let files = Files::start_with_vips(cx.host.clone(), settings, Vips::find(&cx.config.files.vips), &mut cx.tasks);
+    let files = Files::start(cx.host.clone(), settings, Vips::find(&cx.config.files.vips), &mut cx.tasks);
     cx.health.note_while("files", files.health_check());
     cx.personal_data.push(Arc::new(files.clone()));
     cx.room_data.push(Arc::new(files.clone()));

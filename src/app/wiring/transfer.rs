@@ -26,7 +26,7 @@ pub fn start(cx: &mut Wiring<'_>, auth: Auth, files: &Files, notifier: &Arc<Noti
 /// The background work on files waits for the next start of a node.
 pub async fn offline(config: &Config, host: Host, auth: Auth, files_key: Option<[u8; 32]>) -> anyhow::Result<Transfers> {
     let settings = super::files::settings(config, files_key, rand::random()).await?;
-    build(config, host.clone(), auth, Files::start_with_vips(host, settings, Vips::find(&config.files.vips), &mut JoinSet::new()))
+    build(config, host.clone(), auth, Files::start(host, settings, Vips::find(&config.files.vips), &mut JoinSet::new()))
 }
 
 fn build(config: &Config, host: Host, auth: Auth, files: Files) -> anyhow::Result<Transfers> {
