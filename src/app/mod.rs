@@ -67,7 +67,7 @@ pub(crate) async fn transfer_handler(config: &Config, opened: Opened) -> anyhow:
     let files_key = opened.files_key();
     let handler = offline_handler(config, opened).await?;
     let host = features::Host::new(handler.node.clone()).with_listing(config.listing());
-    let transfers = wiring::transfer::offline(config, host, handler.auth.clone(), files_key).await?;
+    let transfers = wiring::transfer::offline(config, host, &handler.auth, files_key).await?;
     Ok(AdminHandler { transfers: Some(hubbub_admin::transfer::Transfers::new(transfers)), ..handler })
 }
 

@@ -15,7 +15,7 @@ use hubbub_admin::canary::Canary;
 use hubbub_admin::cluster::{ClusterHandle, record_history};
 use hubbub_admin::observe::{ClusterView, ObserverCell, Reporter};
 use hubbub_admin::plan::UsageSampler;
-use hubbub_auth::Auth;
+use hubbub_auth::{Auth, Tokens};
 use hubbub_config::{Backend, Config};
 use hubbub_edge::fallback::Fallback;
 use hubbub_edge::{ConnectionBudget, IoWorkers, Listener};
@@ -99,7 +99,8 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let (sink, hellos) =
         dispatch::event_sink(node.clone(), &services, auth.clone(), work.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
-    features::task::spawn(auth.clone().run_maintenance());
+    features::task::spawn(auth.tokens.clone().run_maintenance());
+    features::task::spawn(auth.accounts.clone().keep_backfilling());
     startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
 
     let router = router::router(config, &auth, &node, &active, &workers, services, work).merge(router::probes(&startup.health));
@@ -112,13 +113,13 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let membership = startup.cluster.member.membership().clone();
     features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));
     startup.start_balancing(&node, budget, &workers);
-    features.spawn(Box::pin(setup_link::start(auth.clone(), config, http)).await);
+    features.spawn(Box::pin(setup_link::start(auth.sign_in.clone(), config, http)).await);
     let serving = listener.clone();
     let socket = listen(socket, config.listen.http, "listen.http")?;
     features::task::spawn(async move { serving.serve(socket).await });
     startup.cluster.member.membership().accept_slots().await;
     // The canary registers under the incarnation, which accepting slots changes.
-    startup.start_canary(&auth, &workers, &host);
+    startup.start_canary(&auth.tokens, &workers, &host);
     let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
     health.serving();
     let drain_ms = config.node.drain_ms;
@@ -283,12 +284,12 @@ impl Startup<'_> {
         balancing.start(self.config.cluster.balance_connections);
     }
 
-    fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>, host: &features::Host) {
+    fn start_canary(&self, tokens: &Arc<Tokens>, workers: &Arc<IoWorkers>, host: &features::Host) {
         let Some(interval) = self.config.canary.every() else { return };
         let member = self.cluster.member.clone();
         let installation = self.store.installation;
         let retention = features::retention::Retention::new(host.clone());
-        let canary = Canary { auth: auth.clone(), workers: Arc::downgrade(workers), member, retention, installation, interval };
+        let canary = Canary { tokens: tokens.clone(), workers: Arc::downgrade(workers), member, retention, installation, interval };
         features::task::spawn(canary.run());
     }
 }

@@ -217,8 +217,8 @@ impl Dispatcher {
     async fn sync(&self, connection: ConnectionId, hello: Hello, mut place: Place) -> Result<(), RequestError> {
         let Hello { token, ticket, device: _, resume } = hello;
         let access = match (token, ticket) {
-            (Some(token), None) => self.auth.check_hello_token(&token).await,
-            (None, Some(ticket)) => self.auth.check_ticket(&ticket).await,
+            (Some(token), None) => self.auth.tokens.check_hello_token(&token).await,
+            (None, Some(ticket)) => self.auth.tokens.check_ticket(&ticket).await,
             _ => Err(ErrorCode::BadRequest),
         };
         let Access { identity: Identity { user, login, device }, lease } = access?;
@@ -295,7 +295,7 @@ impl Dispatcher {
         self.spawn_for(connection, async move {
             let result = if service == schema::resume::SERVICE && room == RoomId::default() {
                 // Boxed, so that the tasks of other requests stay small.
-                Box::pin(resume::renew(&this.auth, user, &data)).await
+                Box::pin(resume::renew(&this.auth.tokens, user, &data)).await
             } else {
                 this.node.rpc(RoomRpc { room, user, from_client: true, service, data }).await
             };

@@ -19,7 +19,7 @@ impl Dispatcher {
         self.spawn_for(connection, async move {
             let Renew { id, token, room } = request;
             let renewed = match (room, user) {
-                (Some(room), _) => this.viewer_lease(room, this.auth.read_viewer_token(&token)).await,
+                (Some(room), _) => this.viewer_lease(room, this.auth.tokens.read_viewer_token(&token)).await,
                 (None, Some(user)) => Box::pin(this.login_lease(connection, user, &token)).await.map_err(client_error),
                 (None, None) => Err(ErrorCode::Unauthenticated.into()),
             };
@@ -35,7 +35,7 @@ impl Dispatcher {
 
     async fn login_lease(&self, connection: ConnectionId, user: UserId, token: &str) -> Result<Lease, Error> {
         let login = self.node.login_of(user, connection).ok_or(Error::Retry)?;
-        match self.auth.check_access(token).await {
+        match self.auth.tokens.check_access(token).await {
             Ok(access) if access.identity.login == login => Ok(access.lease),
             // Signing that login out would not close this connection.
             Ok(_) => Err(Error::Forbidden("field `token`: it belongs to another login than the connection")),
@@ -52,12 +52,12 @@ impl Dispatcher {
         };
         let linked =
             LinkedIdentity { issuer: issuer_in(workspace, &authenticated.user.issuer), subject: authenticated.user.subject.clone() };
-        let owner = self.auth.external_user(&linked.issuer, &linked.subject).await?;
+        let owner = self.auth.sign_in.external_user(&linked.issuer, &linked.subject).await?;
         if owner.is_none_or(|owner| owner.id != user) {
             return Err(Error::Forbidden("field `token`: it belongs to another user than the connection"));
         }
-        self.auth.check_can_sign_in(user, &linked).await?;
-        self.auth.lease_for_jwt(user, login, authenticated.expires_at_s()).await
+        self.auth.sign_in.check_can_sign_in(user, &linked).await?;
+        self.auth.tokens.lease_for_jwt(user, login, authenticated.expires_at_s()).await
     }
 }
 

@@ -54,7 +54,7 @@ impl Dispatcher {
     /// Also returns the lease of the request's viewer token, if it has one.
     async fn requested_room(&self, user: Option<UserId>, request: &Subscribe) -> Result<(RoomId, Option<Lease>), RequestError> {
         let failed = |error: RequestError| error.code;
-        let token = request.token.as_deref().map(|token| self.auth.read_viewer_token(token));
+        let token = request.token.as_deref().map(|token| self.auth.tokens.read_viewer_token(token));
         let room = match (request.room, &request.name, token) {
             (Some(room), None, _) => room,
             (None, Some(name), Some(Ok((granted, _)))) if self.tenants.is_named(granted, name).await.map_err(failed)? => granted,
@@ -66,7 +66,7 @@ impl Dispatcher {
         Ok((room, Some(lease)))
     }
 
-    /// Checks that a viewer token, as `Auth` has read it, is valid for the room.
+    /// Checks that a viewer token, as `Tokens` has read it, is valid for the room.
     pub(super) async fn viewer_lease(&self, room: RoomId, token: Result<(RoomId, Lease), ErrorCode>) -> Result<Lease, RequestError> {
         match token {
             Ok((granted, lease)) if granted == room => {

@@ -13,7 +13,7 @@ async fn usernames_are_unique_regardless_of_case() {
     let node = TestAuth::new().await;
     node.sign_up("Ada").await.unwrap();
     assert_eq!(code(node.sign_up("aDA").await), Some(ErrorCode::NameTaken));
-    assert_eq!(node.auth.user_named("ADA").await.unwrap().unwrap().name, "Ada");
+    assert_eq!(node.auth.accounts.user_named("ADA").await.unwrap().unwrap().name, "Ada");
     assert!(node.log_in("ada", PASSWORD).await.is_ok());
 }
 
@@ -64,7 +64,7 @@ async fn invalid_names_and_passwords_are_rejected() {
             label: String::new(),
             invite: None,
         };
-        let error = node.auth.sign_up(request, origin()).await.err();
+        let error = node.auth.sign_in.sign_up(request, origin()).await.err();
         assert!(matches!(error, Some(Error::Invalid(_))), "{name:?} {display:?}: {error:?}");
     }
 }
@@ -74,7 +74,7 @@ async fn closed_sign_up_still_lets_an_operator_add_users() {
     let node = TestAuth::with(Config { signup: SignUpPolicy::Closed, ..Config::default() }).await;
     assert_eq!(code(node.sign_up("ada").await), Some(ErrorCode::Forbidden));
     let new = hubbub_auth::NewUser { name: "ada".into(), display: String::new(), password: PASSWORD.into(), admin: false };
-    assert!(node.auth.add_user(new).await.unwrap().admin, "the first user is an administrator");
+    assert!(node.auth.sign_in.add_user(new).await.unwrap().admin, "the first user is an administrator");
     assert!(node.log_in("ada", PASSWORD).await.is_ok());
 }
 
@@ -127,7 +127,7 @@ async fn an_address_that_guesses_many_names_is_rate_limited() {
     assert_eq!(code(node.log_in("dora", PASSWORD).await), Some(ErrorCode::RateLimited));
     let mut other_address = origin();
     other_address.address = "127.0.0.9".parse().unwrap();
-    assert_eq!(code(node.auth.log_in("dora", PASSWORD, other_address).await), Some(ErrorCode::WrongPassword));
+    assert_eq!(code(node.auth.sign_in.log_in("dora", PASSWORD, other_address).await), Some(ErrorCode::WrongPassword));
 }
 
 #[tokio::test]
@@ -139,7 +139,7 @@ async fn users_are_found_by_prefix_and_listed_in_order() {
     }
     let found = |prefix: &'static str, limit| {
         let auth = node.auth.clone();
-        async move { auth.find(prefix, limit).await.unwrap().into_iter().map(|p| p.name).collect::<Vec<_>>() }
+        async move { auth.accounts.find(prefix, limit).await.unwrap().into_iter().map(|p| p.name).collect::<Vec<_>>() }
     };
     assert_eq!(found("AD", 10).await, ["ad-hoc", "ad.min", "Ada", "adam"]);
     assert_eq!(found("ad", 2).await, ["ad-hoc", "ad.min"]);
@@ -149,7 +149,7 @@ async fn users_are_found_by_prefix_and_listed_in_order() {
 
     names.sort_by_key(|name| name.to_lowercase());
     let mut listed: Vec<String> = Vec::new();
-    while let [page @ .., last] = &node.auth.users(listed.last().map_or("", |n| n), 2).await.unwrap()[..] {
+    while let [page @ .., last] = &node.auth.accounts.users(listed.last().map_or("", |n| n), 2).await.unwrap()[..] {
         listed.extend(page.iter().chain([last]).map(|user| user.name.clone()));
     }
     assert_eq!(listed, names);
@@ -159,10 +159,10 @@ async fn users_are_found_by_prefix_and_listed_in_order() {
 async fn a_display_name_changes_only_to_a_valid_one() {
     let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap().identity.user;
-    assert_eq!(node.auth.change_display(ada, " Ada Lovelace ").await.unwrap().display, "Ada Lovelace");
-    assert_eq!(code(node.auth.change_display(ada, "x\u{2067}y").await), Some(ErrorCode::BadRequest));
-    assert_eq!(node.auth.profiles(&[ada, UserId::default(), ada]).await.unwrap().len(), 1);
-    assert_eq!(node.auth.profile(ada).await.unwrap().display, "Ada Lovelace");
+    assert_eq!(node.auth.accounts.change_display(ada, " Ada Lovelace ").await.unwrap().display, "Ada Lovelace");
+    assert_eq!(code(node.auth.accounts.change_display(ada, "x\u{2067}y").await), Some(ErrorCode::BadRequest));
+    assert_eq!(node.auth.accounts.profiles(&[ada, UserId::default(), ada]).await.unwrap().len(), 1);
+    assert_eq!(node.auth.accounts.profile(ada).await.unwrap().display, "Ada Lovelace");
 }
 
 #[tokio::test]

@@ -17,24 +17,23 @@ fn staff(subject: &str) -> LinkedIdentity {
 }
 
 async fn start() -> TestAuth {
-    let node = TestAuth::new().await;
-    node.auth.set_linking_policy(LinkingPolicy { claiming: vec!["staff".into()], ..LinkingPolicy::default() });
-    node
+    let linking = LinkingPolicy { claiming: vec!["staff".into()], ..LinkingPolicy::default() };
+    TestAuth::new().await.with_dependencies(|dependencies| dependencies.linking = linking).await
 }
 
 /// Returns the account and its claim code.
 async fn import(node: &TestAuth, name: &str) -> (UserId, String) {
-    let user = node.auth.add_placeholder(UserId(Uuid::now_v7()), name, "").await.unwrap().id;
+    let user = node.auth.accounts.add_placeholder(UserId(Uuid::now_v7()), name, "").await.unwrap().id;
     node.records.store(&ImportedAuthor { user, email: Some(ADDRESS.into()), ..ImportedAuthor::default() }, Expect::Any).await.unwrap();
-    (user, node.auth.create_claim_code(UserId::SYSTEM, user).await.unwrap().code)
+    (user, node.auth.sign_in.create_claim_code(UserId::SYSTEM, user).await.unwrap().code)
 }
 
 async fn owner(auth: &Auth, subject: &str) -> Option<UserId> {
-    auth.external_user("staff", subject).await.unwrap().map(|user| user.id)
+    auth.sign_in.external_user("staff", subject).await.unwrap().map(|user| user.id)
 }
 
 async fn by_address(auth: &Auth, provider: &str, address: &str) -> Option<UserId> {
-    auth.claim_with_address(provider, address, &staff("kim")).await.unwrap().map(|user| user.id)
+    auth.sign_in.claim_with_address(provider, address, &staff("kim")).await.unwrap().map(|user| user.id)
 }
 
 #[tokio::test]
@@ -42,15 +41,15 @@ async fn a_code_works_once_and_for_seven_days() {
     let node = start().await;
     let (user, link) = import(&node, "kim").await;
     let (_, late) = import(&node, "lee").await;
-    assert_eq!(node.auth.claim_with_code(&link, &staff("kim")).await.unwrap().id, user);
+    assert_eq!(node.auth.sign_in.claim_with_code(&link, &staff("kim")).await.unwrap().id, user);
     assert_eq!(owner(&node.auth, "kim").await, Some(user));
-    assert_eq!(node.auth.recovery(user).await.unwrap().changes[0].kind, CredentialChangeKind::IdentityLinked);
-    assert_eq!(code(node.auth.claim_with_code(&link, &staff("eve")).await), Some(ErrorCode::NotFound));
-    assert_eq!(code(node.auth.reset_password(&link, PASSWORD).await), Some(ErrorCode::NotFound));
+    assert_eq!(node.auth.sign_in.recovery(user).await.unwrap().changes[0].kind, CredentialChangeKind::IdentityLinked);
+    assert_eq!(code(node.auth.sign_in.claim_with_code(&link, &staff("eve")).await), Some(ErrorCode::NotFound));
+    assert_eq!(code(node.auth.sign_in.reset_password(&link, PASSWORD).await), Some(ErrorCode::NotFound));
 
-    node.auth.account_to_claim(&late).await.unwrap();
+    node.auth.sign_in.account_to_claim(&late).await.unwrap();
     node.advance_ms(7 * 86_400_000 + 1);
-    assert_eq!(code(node.auth.claim_with_code(&late, &staff("lee")).await), Some(ErrorCode::NotFound));
+    assert_eq!(code(node.auth.sign_in.claim_with_code(&late, &staff("lee")).await), Some(ErrorCode::NotFound));
 }
 
 #[tokio::test]
@@ -59,18 +58,21 @@ async fn one_of_several_concurrent_claims_wins() {
     let other = node.restarted().await;
     let (kim, eve) = (staff("kim"), staff("eve"));
     let (user, link) = import(&node, "kim").await;
-    let (password, first, second) =
-        tokio::join!(node.auth.reset_password(&link, PASSWORD), other.claim_with_code(&link, &kim), node.auth.claim_with_code(&link, &eve));
+    let (password, first, second) = tokio::join!(
+        node.auth.sign_in.reset_password(&link, PASSWORD),
+        other.sign_in.claim_with_code(&link, &kim),
+        node.auth.sign_in.claim_with_code(&link, &eve)
+    );
     let winners = [password.is_ok(), first.is_ok(), second.is_ok()];
     assert_eq!(winners.iter().filter(|won| **won).count(), 1, "{winners:?}");
-    assert_eq!(node.auth.identities(user).await.unwrap().is_empty(), password.is_ok());
+    assert_eq!(node.auth.accounts.identities(user).await.unwrap().is_empty(), password.is_ok());
 }
 
 /// Leaves only the first write of a claim by `staff("kim")`. Returns the account and its claim code.
 async fn interrupted_claim(node: &TestAuth) -> (UserId, String) {
     let (user, link) = import(node, "kim").await;
     let reset = node.records.get(PasswordReset::key_of(user)).await.unwrap().unwrap();
-    node.auth.claim_with_code(&link, &staff("kim")).await.unwrap();
+    node.auth.sign_in.claim_with_code(&link, &staff("kim")).await.unwrap();
     let digest: [u8; 32] = Sha256::digest([Sha256::digest("staff").to_vec(), Sha256::digest("kim").to_vec()].concat()).into();
     node.records.delete(ExternalIdentity { digest, user }.key()).await.unwrap();
     node.records.put(reset.key, reset.value, Expect::Any).await.unwrap();
@@ -84,11 +86,11 @@ async fn an_interrupted_claim_is_undone_once_its_identity_has_another_account() 
     let (user, link) = interrupted_claim(&node).await;
     for subject in ["eve", "kim"] {
         let external = ExternalUser { issuer: "staff".into(), subject: subject.into(), ..ExternalUser::default() };
-        node.auth.upsert_external(external).await.unwrap();
-        assert_eq!(code(node.auth.claim_with_code(&link, &staff(subject)).await), Some(ErrorCode::Forbidden));
-        assert_eq!(node.auth.is_unclaimed(user).await.unwrap(), subject == "kim");
+        node.auth.sign_in.upsert_external(external).await.unwrap();
+        assert_eq!(code(node.auth.sign_in.claim_with_code(&link, &staff(subject)).await), Some(ErrorCode::Forbidden));
+        assert_eq!(node.auth.sign_in.is_unclaimed(user).await.unwrap(), subject == "kim");
     }
-    node.auth.reset_password(&link, PASSWORD).await.unwrap();
+    node.auth.sign_in.reset_password(&link, PASSWORD).await.unwrap();
 }
 
 #[tokio::test]
@@ -96,19 +98,19 @@ async fn a_password_that_a_busy_node_refused_claims_nothing() {
     let node = TestAuth::with(Config { passwords_parallel: 1, passwords_waiting_max: 0, ..Config::default() }).await;
     let (_, first) = import(&node, "kim").await;
     let (_, second) = import(&node, "lee").await;
-    let both = tokio::join!(node.auth.reset_password(&first, PASSWORD), node.auth.reset_password(&second, PASSWORD));
+    let both = tokio::join!(node.auth.sign_in.reset_password(&first, PASSWORD), node.auth.sign_in.reset_password(&second, PASSWORD));
     let (refusal, link) = if both.0.is_ok() { (both.1, second) } else { (both.0, first) };
     assert_eq!(code(refusal), Some(ErrorCode::Busy));
-    node.auth.claim_with_code(&link, &staff("late")).await.unwrap();
+    node.auth.sign_in.claim_with_code(&link, &staff("late")).await.unwrap();
 }
 
 #[tokio::test]
 async fn only_the_same_identity_completes_an_interrupted_claim() {
     let node = start().await;
     let (user, link) = interrupted_claim(&node).await;
-    assert_eq!(code(node.auth.reset_password(&link, PASSWORD).await), Some(ErrorCode::NotFound));
-    assert_eq!(code(node.auth.claim_with_code(&link, &staff("eve")).await), Some(ErrorCode::NotFound));
-    node.auth.claim_with_code(&link, &staff("kim")).await.unwrap();
+    assert_eq!(code(node.auth.sign_in.reset_password(&link, PASSWORD).await), Some(ErrorCode::NotFound));
+    assert_eq!(code(node.auth.sign_in.claim_with_code(&link, &staff("eve")).await), Some(ErrorCode::NotFound));
+    node.auth.sign_in.claim_with_code(&link, &staff("kim")).await.unwrap();
     assert_eq!(owner(&node.auth, "kim").await, Some(user));
 }
 
@@ -118,15 +120,19 @@ async fn an_identity_keeps_its_account_and_the_code_stays_valid() {
     let admin = node.sign_up("root").await.unwrap().identity.user;
     let (user, link) = import(&node, "kim").await;
     let external = ExternalUser { issuer: "staff".into(), subject: "kim".into(), ..ExternalUser::default() };
-    let existing = node.auth.upsert_external(external).await.unwrap().0.id;
-    assert_eq!(code(node.auth.claim_with_code(&link, &staff("kim")).await), Some(ErrorCode::Forbidden));
+    let existing = node.auth.sign_in.upsert_external(external).await.unwrap().0.id;
+    assert_eq!(code(node.auth.sign_in.claim_with_code(&link, &staff("kim")).await), Some(ErrorCode::Forbidden));
     assert_eq!(owner(&node.auth, "kim").await, Some(existing));
-    assert!(node.auth.is_unclaimed(user).await.unwrap());
-    node.auth.reset_password(&link, PASSWORD).await.unwrap();
+    assert!(node.auth.sign_in.is_unclaimed(user).await.unwrap());
+    node.auth.sign_in.reset_password(&link, PASSWORD).await.unwrap();
 
     for account in [existing, user] {
-        let reset = node.auth.create_password_reset(admin, account).await.unwrap().code;
-        assert_eq!(code(node.auth.claim_with_code(&reset, &staff("eve")).await), Some(ErrorCode::NotFound), "a reset is not a claim");
+        let reset = node.auth.sign_in.create_password_reset(admin, account).await.unwrap().code;
+        assert_eq!(
+            code(node.auth.sign_in.claim_with_code(&reset, &staff("eve")).await),
+            Some(ErrorCode::NotFound),
+            "a reset is not a claim"
+        );
     }
 }
 
@@ -135,14 +141,14 @@ async fn a_claiming_identity_limits_links_and_is_suspended_by_a_reset() {
     let node = start().await;
     let admin = node.sign_up("root").await.unwrap().identity.user;
     let (user, link) = import(&node, "kim").await;
-    node.auth.claim_with_code(&link, &staff("thief")).await.unwrap();
-    node.auth.check_can_sign_in(user, &staff("thief")).await.unwrap();
-    assert!(!node.auth.can_link(user).await.unwrap());
+    node.auth.sign_in.claim_with_code(&link, &staff("thief")).await.unwrap();
+    node.auth.sign_in.check_can_sign_in(user, &staff("thief")).await.unwrap();
+    assert!(!node.auth.sign_in.can_link(user).await.unwrap());
 
-    let reset = node.auth.create_password_reset(admin, user).await.unwrap().code;
-    node.auth.reset_password(&reset, PASSWORD).await.unwrap();
-    assert_eq!(code(node.auth.check_can_sign_in(user, &staff("thief")).await), Some(ErrorCode::Forbidden));
-    let states = node.auth.identity_states(user).await.unwrap();
+    let reset = node.auth.sign_in.create_password_reset(admin, user).await.unwrap().code;
+    node.auth.sign_in.reset_password(&reset, PASSWORD).await.unwrap();
+    assert_eq!(code(node.auth.sign_in.check_can_sign_in(user, &staff("thief")).await), Some(ErrorCode::Forbidden));
+    let states = node.auth.sign_in.identity_states(user).await.unwrap();
     assert!(states[0].is_suspended && !states[0].can_sign_in);
 }
 
@@ -157,8 +163,8 @@ async fn an_address_claims_through_a_listed_provider_and_ends_the_code() {
     assert_eq!(by_address(&node.auth, "partners", ADDRESS).await, None);
     assert_eq!(by_address(&node.auth, "staff", "\u{212a}im@corp.test").await, None, "the Kelvin sign is not a K");
     assert_eq!(by_address(&node.auth, "staff", "kim@CORP.test").await, Some(user));
-    assert!(node.auth.claim_with_address("staff", ADDRESS, &staff("eve")).await.unwrap().is_none());
-    assert_eq!(code(node.auth.reset_password(&link, PASSWORD).await), Some(ErrorCode::NotFound));
+    assert!(node.auth.sign_in.claim_with_address("staff", ADDRESS, &staff("eve")).await.unwrap().is_none());
+    assert_eq!(code(node.auth.sign_in.reset_password(&link, PASSWORD).await), Some(ErrorCode::NotFound));
 }
 
 #[tokio::test]
@@ -173,7 +179,7 @@ async fn claims_by_address_share_a_scan_and_still_see_later_imports() {
         user
     };
     let claim = async |name: &str| {
-        let claimed = node.auth.claim_with_address("staff", &format!("{name}@corp.test"), &staff(name)).await;
+        let claimed = node.auth.sign_in.claim_with_address("staff", &format!("{name}@corp.test"), &staff(name)).await;
         (claimed.unwrap().map(|user| user.id), node.store.scan_count(Table::ImportedAuthors))
     };
     let [ann, bob, deactivated, dee] = [add("ann").await, add("bob").await, add("cyd").await, add("dee").await];
@@ -193,8 +199,8 @@ async fn an_address_of_two_placeholders_claims_neither() {
     let node = start().await;
     let (user, _) = import(&node, "kim").await;
     let (double, _) = import(&node, "kim2").await;
-    assert_eq!(code(node.auth.claim_with_address("staff", ADDRESS, &staff("kim")).await), Some(ErrorCode::Forbidden));
-    node.auth.set_disabled_by_id(double, true).await.unwrap();
+    assert_eq!(code(node.auth.sign_in.claim_with_address("staff", ADDRESS, &staff("kim")).await), Some(ErrorCode::Forbidden));
+    node.auth.sign_in.set_disabled_by_id(double, true).await.unwrap();
     assert_eq!(by_address(&node.auth, "staff", ADDRESS).await, Some(user));
 }
 
@@ -204,12 +210,12 @@ async fn only_an_unclaimed_and_enabled_account_is_taken() {
         let node = start().await;
         let (user, link) = import(&node, "kim").await;
         match state {
-            "password" => node.auth.set_password("kim", PASSWORD).await.unwrap(),
-            "disabled" => node.auth.set_disabled_by_id(user, true).await.unwrap(),
-            "erased" => node.auth.anonymize(user).await.unwrap(),
-            _ => node.auth.mark_managed(user).await.unwrap(),
+            "password" => node.auth.sign_in.set_password("kim", PASSWORD).await.unwrap(),
+            "disabled" => node.auth.sign_in.set_disabled_by_id(user, true).await.unwrap(),
+            "erased" => node.auth.sign_in.anonymize(user).await.unwrap(),
+            _ => node.auth.accounts.mark_managed(user).await.unwrap(),
         }
         assert_eq!(by_address(&node.auth, "staff", ADDRESS).await, None, "{state}");
-        assert_eq!(code(node.auth.claim_with_code(&link, &staff("kim")).await), Some(ErrorCode::NotFound), "{state}");
+        assert_eq!(code(node.auth.sign_in.claim_with_code(&link, &staff("kim")).await), Some(ErrorCode::NotFound), "{state}");
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use hubbub_auth::Config;
+use hubbub_auth::{Config, OnRevoked};
 use parking_lot::Mutex;
 use schema::error::Reason;
 use schema::{DeviceId, ErrorCode, LoginId};
@@ -11,11 +11,11 @@ use store::sim::Fault;
 use crate::support::auth::{PASSWORD, TestAuth, access_of, code, now_ms, origin};
 
 /// Collects the logins whose sockets would be closed.
-fn watch(node: &TestAuth) -> Arc<Mutex<Vec<LoginId>>> {
+async fn watched() -> (TestAuth, Arc<Mutex<Vec<LoginId>>>) {
     let ended = Arc::new(Mutex::new(Vec::new()));
     let recorded = ended.clone();
-    node.auth.on_revoked(move |_, login| recorded.lock().push(login));
-    ended
+    let on_revoked: OnRevoked = Box::new(move |_, login| recorded.lock().push(login));
+    (TestAuth::new().await.with_dependencies(|dependencies| dependencies.login_hooks.on_revoked = on_revoked).await, ended)
 }
 
 #[tokio::test]
@@ -25,23 +25,22 @@ async fn a_refresh_token_works_once_and_gives_the_next() {
     let second = node.refresh(&first.refresh).await.unwrap();
     assert_eq!(second.identity, first.identity);
     assert_ne!(second.refresh, first.refresh);
-    assert_eq!(node.auth.check(&second.access), Ok(first.identity));
+    assert_eq!(node.auth.tokens.check(&second.access), Ok(first.identity));
     assert!(node.refresh(&second.refresh).await.is_ok());
 }
 
 #[tokio::test]
 async fn an_old_refresh_token_signs_its_whole_family_out() {
-    let node = TestAuth::new().await;
-    let ended = watch(&node);
+    let (node, ended) = watched().await;
     let (first, other) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
     let second = node.refresh(&first.refresh).await.unwrap();
     assert_eq!(node.refresh(&first.refresh).await.err(), Some(ErrorCode::LoginRevoked));
     assert_eq!(node.refresh(&second.refresh).await.err(), Some(ErrorCode::LoginRevoked));
     for access in [&first.access, &second.access] {
-        assert_eq!(node.auth.check(access), Err(ErrorCode::LoginRevoked));
+        assert_eq!(node.auth.tokens.check(access), Err(ErrorCode::LoginRevoked));
     }
     assert_eq!(*ended.lock(), [first.identity.login]);
-    assert_eq!(node.auth.check(&other.access), Ok(other.identity), "the other device stays signed in");
+    assert_eq!(node.auth.tokens.check(&other.access), Ok(other.identity), "the other device stays signed in");
 }
 
 #[tokio::test]
@@ -54,7 +53,7 @@ async fn concurrent_refreshes_yield_at_most_one_successor() {
     assert!(winners.len() <= 1, "{} refreshes succeeded", winners.len());
     assert!(results.iter().filter_map(|r| r.as_ref().err()).all(|code| *code == ErrorCode::LoginRevoked));
     for winner in winners {
-        assert_eq!(node.auth.check(&winner.access), Err(ErrorCode::LoginRevoked), "the token was reused");
+        assert_eq!(node.auth.tokens.check(&winner.access), Err(ErrorCode::LoginRevoked), "the token was reused");
     }
 }
 
@@ -68,7 +67,7 @@ async fn a_retried_refresh_returns_the_same_successor_to_the_same_device() {
     node.advance_ms(4_000);
     let again = node.refresh_from(&first.refresh, device).await.unwrap();
     assert_eq!((again.identity, &again.refresh), (first.identity, &lost.refresh), "no second family");
-    assert_eq!(node.auth.check(&again.access), Ok(first.identity));
+    assert_eq!(node.auth.tokens.check(&again.access), Ok(first.identity));
     node.advance_ms(25_000);
     assert_eq!(node.refresh_from(&first.refresh, device).await.unwrap().refresh, lost.refresh, "still within the grace period");
     let third = node.refresh_from(&again.refresh, device).await.unwrap();
@@ -89,7 +88,7 @@ async fn a_retry_from_another_device_or_after_the_grace_period_is_reuse() {
         let second = node.refresh_from(&first.refresh, Some(first.identity.device)).await.unwrap();
         node.advance_ms(after_ms);
         assert_eq!(node.refresh_from(&first.refresh, device).await.err(), Some(ErrorCode::LoginRevoked), "{device:?} {after_ms}");
-        assert_eq!(node.auth.check(&second.access), Err(ErrorCode::LoginRevoked));
+        assert_eq!(node.auth.tokens.check(&second.access), Err(ErrorCode::LoginRevoked));
     }
     let strict = TestAuth::with(Config { refresh_grace_ms: 0, ..Config::default() }).await;
     let first = strict.sign_up("ada").await.unwrap();
@@ -136,22 +135,21 @@ async fn an_unused_login_expires_after_the_refresh_period() {
 
 #[tokio::test]
 async fn a_revocation_applies_at_once_and_survives_a_restart() {
-    let node = TestAuth::new().await;
-    let ended = watch(&node);
+    let (node, ended) = watched().await;
     let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
-    let ticket = node.auth.ticket(access_of(phone.identity)).await.unwrap();
-    node.auth.revoke(laptop.identity.user, phone.identity.login).await.unwrap();
+    let ticket = node.auth.tokens.ticket(access_of(phone.identity)).await.unwrap();
+    node.auth.tokens.revoke(laptop.identity.user, phone.identity.login).await.unwrap();
 
-    assert_eq!(node.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
-    assert_eq!(node.auth.check_ticket(&ticket).await, Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.tokens.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.tokens.check_ticket(&ticket).await, Err(ErrorCode::LoginRevoked));
     assert_eq!(node.refresh(&phone.refresh).await.err(), Some(ErrorCode::LoginRevoked));
     assert_eq!(*ended.lock(), [phone.identity.login]);
     let restarted = node.restarted().await;
-    assert_eq!(restarted.check(&phone.access), Err(ErrorCode::LoginRevoked));
-    assert_eq!(restarted.check(&laptop.access), Ok(laptop.identity));
+    assert_eq!(restarted.tokens.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(restarted.tokens.check(&laptop.access), Ok(laptop.identity));
 
     node.advance_ms(3600 * 1000);
-    node.auth.maintain().await.unwrap();
+    node.auth.tokens.maintain().await.unwrap();
     let remaining = node.records.scan(store::Range::all(schema::record::Revocation::partition(), 10)).await.unwrap();
     assert!(remaining.is_empty(), "expired revocations are deleted");
 }
@@ -161,23 +159,23 @@ async fn a_revocation_applies_on_a_node_that_is_notified() {
     let node = TestAuth::new().await;
     let phone = node.sign_up("ada").await.unwrap();
     let other = node.restarted().await;
-    node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
-    other.apply_remote_revocation(phone.identity.login);
-    assert_eq!(other.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    node.auth.tokens.revoke(phone.identity.user, phone.identity.login).await.unwrap();
+    other.tokens.apply_remote_revocation(phone.identity.login);
+    assert_eq!(other.tokens.check(&phone.access), Err(ErrorCode::LoginRevoked));
 }
 
 #[tokio::test]
 async fn a_node_loads_missed_revocations_and_reports_each_once() {
     let node = TestAuth::new().await;
     let phone = node.sign_up("ada").await.unwrap();
-    let other = node.restarted().await;
     let ended = Arc::new(Mutex::new(Vec::new()));
     let recorded = ended.clone();
-    other.on_revoked(move |user, login| recorded.lock().push((user, login)));
-    node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
-    other.maintain().await.unwrap();
-    other.maintain().await.unwrap();
-    assert_eq!(other.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    let on_loaded: OnRevoked = Box::new(move |user, login| recorded.lock().push((user, login)));
+    let other = node.restarted_with_dependencies(|dependencies| dependencies.login_hooks.on_revocation_loaded = on_loaded).await;
+    node.auth.tokens.revoke(phone.identity.user, phone.identity.login).await.unwrap();
+    other.tokens.maintain().await.unwrap();
+    other.tokens.maintain().await.unwrap();
+    assert_eq!(other.tokens.check(&phone.access), Err(ErrorCode::LoginRevoked));
     assert_eq!(*ended.lock(), [(phone.identity.user, phone.identity.login)]);
 }
 
@@ -185,9 +183,9 @@ async fn a_node_loads_missed_revocations_and_reports_each_once() {
 async fn a_user_cannot_revoke_another_users_device() {
     let node = TestAuth::new().await;
     let (ada, bob) = (node.sign_up("ada").await.unwrap(), node.sign_up("bob").await.unwrap());
-    let swapped = node.auth.revoke(bob.identity.user, ada.identity.login).await;
+    let swapped = node.auth.tokens.revoke(bob.identity.user, ada.identity.login).await;
     assert_eq!(code(swapped), Some(ErrorCode::NotFound));
-    assert_eq!(node.auth.check(&ada.access), Ok(ada.identity));
+    assert_eq!(node.auth.tokens.check(&ada.access), Ok(ada.identity));
 }
 
 #[tokio::test]
@@ -195,8 +193,8 @@ async fn the_device_list_marks_the_caller_and_omits_signed_out_devices() {
     let node = TestAuth::new().await;
     let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
     let signed_out = node.log_in("ada", PASSWORD).await.unwrap();
-    node.auth.log_out(signed_out.identity).await.unwrap();
-    let devices = node.auth.devices(laptop.identity).await.unwrap().devices;
+    node.auth.tokens.log_out(signed_out.identity).await.unwrap();
+    let devices = node.auth.tokens.devices(laptop.identity).await.unwrap().devices;
     assert_eq!(devices.len(), 2);
     for device in devices {
         assert_eq!(device.current, device.login == laptop.identity.login);
@@ -210,13 +208,13 @@ async fn the_device_list_marks_the_caller_and_omits_signed_out_devices() {
 async fn a_new_password_signs_out_every_other_device() {
     let node = TestAuth::new().await;
     let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
-    let wrong = node.auth.change_password(laptop.identity, "not the one", "another password").await;
+    let wrong = node.auth.sign_in.change_password(laptop.identity, "not the one", "another password").await;
     assert_eq!(code(wrong), Some(ErrorCode::WrongPassword));
-    assert_eq!(node.auth.check(&phone.access), Ok(phone.identity));
+    assert_eq!(node.auth.tokens.check(&phone.access), Ok(phone.identity));
 
-    node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
-    assert_eq!(node.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
-    assert_eq!(node.auth.check(&laptop.access), Ok(laptop.identity));
+    node.auth.sign_in.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
+    assert_eq!(node.auth.tokens.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.tokens.check(&laptop.access), Ok(laptop.identity));
     assert_eq!(code(node.log_in("ada", PASSWORD).await), Some(ErrorCode::WrongPassword));
     assert!(node.log_in("ada", "another password").await.is_ok());
 }
@@ -226,24 +224,24 @@ async fn only_a_removed_device_is_told_to_delete_its_keys() {
     let node = TestAuth::new().await;
     let (laptop, phone) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
     let is_removed = async |token: &str| {
-        let error = node.auth.refresh(token, std::net::Ipv4Addr::LOCALHOST.into(), None).await.err().unwrap();
+        let error = node.auth.tokens.refresh(token, std::net::Ipv4Addr::LOCALHOST.into(), None).await.err().unwrap();
         error.reason() == Some(Reason::DeviceRemoved)
     };
-    node.auth.revoke_others(laptop.identity).await.unwrap();
+    node.auth.tokens.revoke_others(laptop.identity).await.unwrap();
     let tablet = node.log_in("ada", PASSWORD).await.unwrap();
-    node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
+    node.auth.sign_in.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
     assert_eq!((is_removed(&phone.refresh).await, is_removed(&tablet.refresh).await), (true, false));
 
     // A sign-in deletes the ended logins that are no longer needed.
     let desktop = node.log_in("ada", "another password").await.unwrap();
-    let inactive = async || node.auth.devices(laptop.identity).await.unwrap().inactive;
+    let inactive = async || node.auth.tokens.devices(laptop.identity).await.unwrap().inactive;
     assert_eq!(inactive().await.iter().map(|device| device.login).collect::<Vec<_>>(), [tablet.identity.login]);
-    node.auth.revoke_as(laptop.identity, tablet.identity.login).await.unwrap();
+    node.auth.tokens.revoke_as(laptop.identity, tablet.identity.login).await.unwrap();
     assert!(is_removed(&tablet.refresh).await && inactive().await.is_empty());
 
-    node.auth.log_out_all(laptop.identity.user, Some(laptop.identity.login)).await.unwrap();
+    node.auth.tokens.log_out_all(laptop.identity.user, Some(laptop.identity.login)).await.unwrap();
     assert!(!is_removed(&desktop.refresh).await);
-    node.auth.revoke_others(laptop.identity).await.unwrap();
+    node.auth.tokens.revoke_others(laptop.identity).await.unwrap();
     assert!(is_removed(&desktop.refresh).await);
 
     node.advance_ms(61 * 24 * 3600 * 1000);
@@ -255,10 +253,10 @@ async fn only_a_removed_device_is_told_to_delete_its_keys() {
 async fn a_password_set_by_an_administrator_signs_out_all_devices() {
     let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap();
-    node.auth.set_password("ADA", "another password").await.unwrap();
-    assert_eq!(node.auth.check(&ada.access), Err(ErrorCode::LoginRevoked));
+    node.auth.sign_in.set_password("ADA", "another password").await.unwrap();
+    assert_eq!(node.auth.tokens.check(&ada.access), Err(ErrorCode::LoginRevoked));
     assert!(node.log_in("ada", "another password").await.is_ok());
-    assert_eq!(code(node.auth.set_password("nobody", "another password").await), Some(ErrorCode::NotFound));
+    assert_eq!(code(node.auth.sign_in.set_password("nobody", "another password").await), Some(ErrorCode::NotFound));
 }
 
 #[tokio::test]
@@ -269,8 +267,8 @@ async fn the_least_recently_used_device_is_signed_out_at_the_limit() {
         node.advance_ms(10);
         logins.push(node.log_in("ada", PASSWORD).await.unwrap());
     }
-    assert_eq!(node.auth.check(&logins[0].access), Err(ErrorCode::LoginRevoked));
-    assert!(logins[1..].iter().all(|login| node.auth.check(&login.access).is_ok()));
+    assert_eq!(node.auth.tokens.check(&logins[0].access), Err(ErrorCode::LoginRevoked));
+    assert!(logins[1..].iter().all(|login| node.auth.tokens.check(&login.access).is_ok()));
 }
 
 #[tokio::test]
@@ -279,11 +277,11 @@ async fn logging_out_by_a_refresh_token_needs_the_valid_one() {
     let first = node.sign_up("ada").await.unwrap();
     let second = node.refresh(&first.refresh).await.unwrap();
     for other in ["", "hr_x", first.refresh.as_str()] {
-        node.auth.log_out_by_refresh(other).await.unwrap();
+        node.auth.tokens.log_out_by_refresh(other).await.unwrap();
     }
-    assert_eq!(node.auth.check(&second.access), Ok(first.identity));
-    node.auth.log_out_by_refresh(&second.refresh).await.unwrap();
-    assert_eq!(node.auth.check(&second.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.tokens.check(&second.access), Ok(first.identity));
+    node.auth.tokens.log_out_by_refresh(&second.refresh).await.unwrap();
+    assert_eq!(node.auth.tokens.check(&second.access), Err(ErrorCode::LoginRevoked));
 }
 
 #[tokio::test]
@@ -292,8 +290,8 @@ async fn control_and_direction_characters_are_removed_from_device_labels() {
     node.sign_up("ada").await.unwrap();
     let mut from = origin();
     from.label = "phone\u{202e}\r\nadmin".into();
-    let ada = node.auth.log_in("ada", PASSWORD, from).await.unwrap();
-    let devices = node.auth.devices(ada.identity).await.unwrap().devices;
+    let ada = node.auth.sign_in.log_in("ada", PASSWORD, from).await.unwrap();
+    let devices = node.auth.tokens.devices(ada.identity).await.unwrap().devices;
     assert!(devices.iter().any(|device| device.label == "phoneadmin"));
 }
 

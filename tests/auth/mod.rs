@@ -1,4 +1,4 @@
-//! Tests of `Auth` through its public API over a simulated store: accounts, logins, tokens and forged credentials.
+//! Tests of authentication through its public API over a simulated store: accounts, logins, tokens and forged credentials.
 
 mod accounts;
 mod claiming;

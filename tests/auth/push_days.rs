@@ -13,10 +13,10 @@ async fn the_latest_token_request_sets_the_logins_life() {
     let phone = origin();
     for (days, expected) in [(365, 365), (0, 30), (7, 30), (730, 730), (731, 30)] {
         node.advance_ms(61_000);
-        let tokens = node.auth.issue_access_by(Delegation::NONE, user, phone.clone()).await.unwrap();
-        node.auth.keep_pushes(&tokens, PushDays::new(days)).await.unwrap();
+        let tokens = node.auth.tokens.issue_access(Delegation::NONE, user, phone.clone()).await.unwrap();
+        node.auth.tokens.keep_pushes(&tokens, PushDays::new(days)).await.unwrap();
         let (login, _) = node.records.fetch::<Login>(Login::key_of(user, tokens.login)).await.unwrap().unwrap();
         assert_eq!(login.expires_at - login.last_used, expected * 86_400_000, "{days} days");
-        node.auth.session(node.auth.check(&tokens.access).unwrap()).await.unwrap();
+        node.auth.tokens.session(node.auth.tokens.check(&tokens.access).unwrap()).await.unwrap();
     }
 }

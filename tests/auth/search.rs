@@ -12,21 +12,22 @@ use uuid::Uuid;
 
 use super::observed::Observed;
 use crate::support::auth::code;
+use crate::support::auth::open;
 
 async fn indexed() -> (Auth, Arc<Observed>) {
     let store = Observed::new(&SimStore::default());
-    let auth = Auth::open(store.clone(), Config::default()).await.unwrap();
-    auth.build_user_index().await.unwrap();
+    let auth = open(store.clone(), Config::default()).await;
+    auth.accounts.build_user_index().await.unwrap();
     (auth, store)
 }
 
 async fn add(auth: &Auth, name: &str, display: &str) -> UserId {
-    auth.ensure_user(name, display).await.unwrap().0.id
+    auth.accounts.ensure_user(name, display).await.unwrap().0.id
 }
 
 async fn search(auth: &Auth, text: &str, among: Option<HashSet<UserId>>) -> Vec<String> {
     let query = UserQuery { text: text.into(), among, order: UserOrder::Relevance, limit: 20 };
-    auth.search(query).await.unwrap().into_iter().map(|user| user.name).collect()
+    auth.accounts.search(query).await.unwrap().into_iter().map(|user| user.name).collect()
 }
 
 /// Stores a user as a release without the index did.
@@ -67,19 +68,19 @@ async fn a_search_reads_few_rows_and_finds_rare_names_and_colleagues_among_thous
 
     store.take_reads();
     let query = UserQuery { text: String::new(), among: Some([colleague].into()), order: UserOrder::NameAfter(String::new()), limit: 20 };
-    assert_eq!(auth.search(query).await.unwrap().len(), 1);
+    assert_eq!(auth.accounts.search(query).await.unwrap().len(), 1);
     assert!(store.take_reads() <= 2, "a tenant's user list reads only its own users");
 
     let (mut after, mut names) = (Some(String::new()), Vec::new());
     while let Some(cursor) = after {
-        let page = auth.search_page("o", &cursor, 500).await.unwrap();
+        let page = auth.accounts.search_page("o", &cursor, 500).await.unwrap();
         names.extend(page.users.into_iter().map(|user| user.name));
         after = page.next;
     }
     assert!(names.len() == 2_001 && names.is_sorted_by(|a, b| a < b), "pages have every match once");
-    let sparse = auth.search_page("z", "", 10).await.unwrap();
+    let sparse = auth.accounts.search_page("z", "", 10).await.unwrap();
     assert!(sparse.users.is_empty() && sparse.next.is_some(), "a page ends before it has read all users");
-    assert_eq!(auth.search_page("z", &sparse.next.unwrap(), 10).await.unwrap().users[0].id, colleague);
+    assert_eq!(auth.accounts.search_page("z", &sparse.next.unwrap(), 10).await.unwrap().users[0].id, colleague);
 }
 
 #[tokio::test]
@@ -87,12 +88,12 @@ async fn the_index_holds_no_text_and_nothing_of_a_renamed_and_erased_user() {
     let (auth, store) = indexed().await;
     let user = add(&auth, "wombat", "Quokka Numbat").await;
     for display in ["Bilby", "Quokka Numbat", "Dingo"] {
-        auth.change_display(user, display).await.unwrap();
+        auth.accounts.change_display(user, display).await.unwrap();
         assert_eq!(search(&auth, display, None).await, ["wombat"]);
     }
     assert!(search(&auth, "quokka", None).await.is_empty());
-    auth.anonymize(user).await.unwrap();
-    auth.anonymize(user).await.unwrap();
+    auth.sign_in.anonymize(user).await.unwrap();
+    auth.sign_in.anonymize(user).await.unwrap();
     for text in ["wombat", "dingo", "deleted"] {
         assert!(search(&auth, text, None).await.is_empty() && search(&auth, text, Some([user].into())).await.is_empty(), "{text}");
     }
@@ -111,15 +112,15 @@ async fn an_interrupted_backfill_resumes_at_its_stored_cursor() {
     for name in ["aa", "bb", "cc"] {
         add_unindexed(&store, name, "Núñez").await;
     }
-    let auth = Auth::open(store.clone(), Config::default()).await.unwrap();
+    let auth = open(store.clone(), Config::default()).await;
     store.plain_writes_max.store(0, Ordering::SeqCst);
-    assert!(auth.build_user_index().await.is_err());
+    assert!(auth.accounts.build_user_index().await.is_err());
     let (state, version) = store.fetch::<UserIndexState>(UserIndexState::key_of()).await.unwrap().unwrap();
     assert!(!state.is_complete && state.indexed_up_to.is_empty(), "the cursor does not pass rows that were not written");
 
     store.store(&UserIndexState { indexed_up_to: "aa".into(), ..state }, Expect::Version(version)).await.unwrap();
     store.plain_writes_max.store(usize::MAX, Ordering::SeqCst);
-    Auth::open(store.clone(), Config::default()).await.unwrap().build_user_index().await.unwrap();
+    open(store.clone(), Config::default()).await.accounts.build_user_index().await.unwrap();
     assert_eq!(search(&auth, "unez", None).await, ["bb", "cc"]);
 }
 
@@ -130,8 +131,8 @@ async fn the_index_replaces_the_directory_of_feature_level_1() {
     let entry = DirectoryEntry { user, name: "ada".into(), display: "Lovelace".into() };
     store.put_many(vec![Write::put(&entry, 1)]).await.unwrap();
 
-    let upgraded = Auth::open(store.clone(), Config::default()).await.unwrap();
-    upgraded.build_user_index().await.unwrap();
+    let upgraded = open(store.clone(), Config::default()).await;
+    upgraded.accounts.build_user_index().await.unwrap();
     assert_eq!(search(&upgraded, "velac", None).await, ["ada"]);
     assert_eq!(store.get(entry.key()).await.unwrap(), None);
 }
@@ -142,14 +143,14 @@ async fn the_user_list_pages_through_every_account_once() {
     for name in ["dan", "Bob", "42", "cat", "bo"] {
         add(&auth, name, "").await;
     }
-    auth.anonymize(add(&auth, "bob2", "").await).await.unwrap();
+    auth.sign_in.anonymize(add(&auth, "bob2", "").await).await.unwrap();
     let (mut cursor, mut pages) = (None::<String>, Vec::new());
     loop {
-        let page = auth.list_users(cursor.as_deref(), 2).await.unwrap();
+        let page = auth.accounts.list_users(cursor.as_deref(), 2).await.unwrap();
         pages.push(page.users.into_iter().map(|user| user.name).collect::<Vec<_>>().join(" "));
         let Some(next) = page.next else { break };
         cursor = Some(next);
     }
     assert_eq!(pages, ["42 bo", "Bob cat", "dan"]);
-    assert_eq!(code(auth.list_users(Some("not a cursor"), 2).await), Some(ErrorCode::BadRequest));
+    assert_eq!(code(auth.accounts.list_users(Some("not a cursor"), 2).await), Some(ErrorCode::BadRequest));
 }

@@ -5,25 +5,29 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
-use hubbub_auth::{Auth, Config, ExternalUser, SignedIn};
+use hubbub_auth::{Auth, Config, Dependencies, ExternalUser, SignedIn};
 use schema::record::{Key, Record, Revocation, Table};
 use schema::{ErrorCode, LoginId, UserId};
 use store::{Expect, Records, SimStore};
 use uuid::Uuid;
 
 use super::observed::Observed;
-use crate::support::auth::{now_ms, origin};
+use crate::support::auth::{dependencies, now_ms, origin};
 
 const BUCKET_MS: u64 = 5 * 60_000;
 
 async fn open(store: &Arc<Observed>, clock: &Arc<AtomicU64>) -> Auth {
+    Auth::start(Config::default(), dependencies_at(store, clock).await).await.unwrap()
+}
+
+async fn dependencies_at(store: &Arc<Observed>, clock: &Arc<AtomicU64>) -> Dependencies {
     let clock = clock.clone();
-    Auth::open_at(store.clone(), Config::default(), Arc::new(move || clock.load(Ordering::SeqCst))).await.unwrap()
+    Dependencies { clock: Arc::new(move || clock.load(Ordering::SeqCst)), ..dependencies(store.clone()).await }
 }
 
 async fn sign_out(auth: &Auth) -> SignedIn {
-    let session = auth.start_login(auth.ensure_imported_user("ada").await.unwrap(), origin()).await.unwrap();
-    auth.log_out(session.identity).await.unwrap();
+    let session = auth.tokens.start_login(auth.accounts.ensure_imported_user("ada").await.unwrap(), origin()).await.unwrap();
+    auth.tokens.log_out(session.identity).await.unwrap();
     session
 }
 
@@ -45,14 +49,14 @@ async fn sign_outs_spread_over_partitions_reach_every_node_and_are_deleted_once(
     }
     let written = keys_of(Table::Revocations, &store.puts.lock());
     assert!(written.len() == 101 && partitions(&written) > 20, "one marker, and a conditional write each");
-    nodes[2].maintain().await.unwrap();
+    nodes[2].tokens.maintain().await.unwrap();
     for node in [&nodes[2], &open(&store, &clock).await] {
-        assert!(sessions.iter().all(|session| node.check(&session.access) == Err(ErrorCode::LoginRevoked)));
+        assert!(sessions.iter().all(|session| node.tokens.check(&session.access) == Err(ErrorCode::LoginRevoked)));
     }
 
     for _ in 0..6 {
         clock.fetch_add(BUCKET_MS, Ordering::SeqCst);
-        join_all(nodes.iter().map(Auth::maintain)).await.into_iter().for_each(Result::unwrap);
+        join_all(nodes.iter().map(|node| node.tokens.maintain())).await.into_iter().for_each(Result::unwrap);
     }
     assert_eq!(keys_of(Table::Revocations, &store.deletes.lock()).len(), written.len());
     for key in written {
@@ -66,8 +70,12 @@ async fn signing_out_a_tenant_of_over_100_000_logins_affects_no_other_user() {
     let store = Observed::new(&records);
     let clock = Arc::new(AtomicU64::new(now_ms()));
     let suspending = open(&store, &clock).await;
-    let node = open(&store, &clock).await;
-    let bystander = node.start_login(node.ensure_imported_user("bob").await.unwrap(), origin()).await.unwrap();
+    let reported = Arc::new(AtomicU64::new(0));
+    let counter = reported.clone();
+    let mut counting = dependencies_at(&store, &clock).await;
+    counting.login_hooks.on_revocation_loaded = Box::new(move |_, _| _ = counter.fetch_add(1, Ordering::SeqCst));
+    let node = Auth::start(Config::default(), counting).await.unwrap();
+    let bystander = node.tokens.start_login(node.accounts.ensure_imported_user("bob").await.unwrap(), origin()).await.unwrap();
 
     // The suspension ends 50 logins of each of 2,020 users. All but one are copies of a real sign-out, which is much faster.
     let first = sign_out(&suspending).await;
@@ -79,16 +87,13 @@ async fn signing_out_a_tenant_of_over_100_000_logins_affects_no_other_user() {
         let shard = Key::new(Table::Revocations, &[&bucket.partition, &[(number % 32) as u8]], &[]);
         records.put(Key { sort: copy.key().sort, ..shard }, copy.encode_row(), Expect::Any).await.unwrap();
     }
-    let reported = Arc::new(AtomicU64::new(0));
-    let counter = reported.clone();
-    node.on_revoked(move |_, _| _ = counter.fetch_add(1, Ordering::SeqCst));
 
     for _ in 0..2 {
-        node.maintain().await.unwrap();
-        assert_eq!(node.check(&bystander.access), Ok(bystander.identity));
-        let fresh = node.start_login(bystander.identity.user, origin()).await.unwrap();
-        assert_eq!(node.check(&fresh.access), Ok(fresh.identity));
-        assert_eq!(node.check(&first.access), Err(ErrorCode::LoginRevoked));
+        node.tokens.maintain().await.unwrap();
+        assert_eq!(node.tokens.check(&bystander.access), Ok(bystander.identity));
+        let fresh = node.tokens.start_login(bystander.identity.user, origin()).await.unwrap();
+        assert_eq!(node.tokens.check(&fresh.access), Ok(fresh.identity));
+        assert_eq!(node.tokens.check(&first.access), Err(ErrorCode::LoginRevoked));
         assert_eq!(reported.load(Ordering::SeqCst), 101_000, "each sign-out is reported once");
     }
 }
@@ -101,20 +106,22 @@ async fn a_user_who_ends_logins_in_a_loop_must_wait_and_nobody_else_does() {
     for _ in 0..2_000 {
         sign_out(&node).await;
     }
-    let ada = node.ensure_imported_user("ada").await.unwrap();
-    let Err(hubbub_auth::Error::RateLimited { retry_after_ms }) = node.start_login(ada, origin()).await else { panic!("not limited") };
-    assert!(node.start_login(node.ensure_imported_user("bob").await.unwrap(), origin()).await.is_ok());
+    let ada = node.accounts.ensure_imported_user("ada").await.unwrap();
+    let Err(hubbub_auth::Error::RateLimited { retry_after_ms }) = node.tokens.start_login(ada, origin()).await else {
+        panic!("not limited")
+    };
+    assert!(node.tokens.start_login(node.accounts.ensure_imported_user("bob").await.unwrap(), origin()).await.is_ok());
     clock.fetch_add(retry_after_ms.into(), Ordering::SeqCst);
-    assert!(node.start_login(ada, origin()).await.is_ok());
+    assert!(node.tokens.start_login(ada, origin()).await.is_ok());
 }
 
 #[tokio::test]
 async fn a_node_reads_no_shard_while_nobody_signs_out() {
     let (store, clock) = (Observed::new(&SimStore::default()), Arc::new(AtomicU64::new(now_ms())));
     let node = open(&store, &clock).await;
-    node.build_user_index().await.unwrap();
+    node.accounts.build_user_index().await.unwrap();
     store.take_reads();
-    node.maintain().await.unwrap();
+    node.tokens.maintain().await.unwrap();
     assert!(store.take_reads() <= 10);
 }
 
@@ -125,10 +132,10 @@ async fn sign_outs_of_earlier_feature_levels_are_loaded() {
     let level_1 = Key::new(Table::Revocations, &[b"until", &(until / BUCKET_MS % 8_192).to_be_bytes()], &[]);
     for partition in [Revocation::partition(), level_1] {
         let node = open(&store, &clock).await;
-        let session = node.start_login(node.ensure_imported_user("ada").await.unwrap(), origin()).await.unwrap();
+        let session = node.tokens.start_login(node.accounts.ensure_imported_user("ada").await.unwrap(), origin()).await.unwrap();
         let revocation = Revocation { login: session.identity.login, user: session.identity.user, until };
         store.put(Key { sort: revocation.key().sort, ..partition }, revocation.encode_row(), Expect::Any).await.unwrap();
-        assert_eq!(open(&store, &clock).await.check(&session.access), Err(ErrorCode::LoginRevoked));
+        assert_eq!(open(&store, &clock).await.tokens.check(&session.access), Err(ErrorCode::LoginRevoked));
     }
 }
 
@@ -138,15 +145,15 @@ async fn generated_usernames_spread_over_partitions_and_take_no_existing_name() 
     let node = open(&store, &clock).await;
     let external = |n: usize| ExternalUser { issuer: "shop".into(), subject: format!("auth0|{n}"), ..ExternalUser::default() };
     for n in 0..100 {
-        node.upsert_external(external(n)).await.unwrap();
+        node.sign_in.upsert_external(external(n)).await.unwrap();
     }
     assert!(partitions(&keys_of(Table::Usernames, &store.puts.lock())) > 70);
 
     // The account's creation is undone, and another user takes the name that was generated for it.
-    let first = node.upsert_external(external(0)).await.unwrap().0;
+    let first = node.sign_in.upsert_external(external(0)).await.unwrap().0;
     store.delete(schema::record::User::key_of(first.id)).await.unwrap();
     clock.fetch_add(3_600_000, Ordering::SeqCst);
-    let holder = node.ensure_imported_user(&first.name).await.unwrap();
-    assert_ne!(node.upsert_external(external(0)).await.unwrap().0.name, first.name);
-    assert_eq!(node.user_named(&first.name).await.unwrap().unwrap().id, holder);
+    let holder = node.accounts.ensure_imported_user(&first.name).await.unwrap();
+    assert_ne!(node.sign_in.upsert_external(external(0)).await.unwrap().0.name, first.name);
+    assert_eq!(node.accounts.user_named(&first.name).await.unwrap().unwrap().id, holder);
 }

@@ -42,7 +42,7 @@ impl TokenForger {
         self.sign(&self.header(), &claims)
     }
     fn check(&self, token: &str) -> Result<(), ErrorCode> {
-        self.node.auth.check(token).map(drop)
+        self.node.auth.tokens.check(token).map(drop)
     }
 }
 
@@ -136,14 +136,14 @@ async fn a_token_outside_its_validity_period_is_reported_as_expired() {
 async fn other_credentials_are_not_accepted_as_access_tokens() {
     let forger = TokenForger::new().await;
     let bob = forger.node.sign_up("bob").await.unwrap();
-    let ticket = forger.node.auth.ticket(access_of(bob.identity)).await.unwrap();
+    let ticket = forger.node.auth.tokens.ticket(access_of(bob.identity)).await.unwrap();
     let other_type = Header { typ: Some("JWT".into()), ..forger.header() };
     let no_type = Header { typ: None, ..forger.header() };
     let invalid = [bob.refresh, ticket, forger.sign(&other_type, &forger.claims), forger.sign(&no_type, &forger.claims)];
     for token in invalid.iter().map(String::as_str).chain(["", ".", "..", "a.b.c", &"a".repeat(1 << 20)]) {
         assert_eq!(forger.check(token), REFUSED);
     }
-    assert_eq!(forger.node.auth.check_ticket(&bob.access).await.err(), Some(ErrorCode::Unauthenticated));
+    assert_eq!(forger.node.auth.tokens.check_ticket(&bob.access).await.err(), Some(ErrorCode::Unauthenticated));
 }
 
 #[tokio::test]
@@ -169,31 +169,31 @@ async fn a_token_of_another_installation_is_refused() {
 async fn a_rotation_past_the_limit_of_keys_is_refused_with_its_reason() {
     let node = TestAuth::new().await;
     for _ in 0..62 {
-        node.auth.rotate_keys().await.unwrap();
+        node.auth.tokens.rotate_keys().await.unwrap();
     }
-    let error = node.auth.rotate_keys().await.unwrap_err();
+    let error = node.auth.tokens.rotate_keys().await.unwrap_err();
     assert!(error.code() == ErrorCode::Busy && error.to_string().contains("too many signing keys"), "{error}");
 
     node.advance_ms(11 * 60 * 1000 + 6_000);
-    node.auth.rotate_keys().await.expect("the retired keys have expired");
+    node.auth.tokens.rotate_keys().await.expect("the retired keys have expired");
 }
 
 #[tokio::test]
 async fn tokens_signed_before_a_key_rotation_stay_valid_until_they_expire() {
     let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap();
-    let old = node.auth.kid();
-    let new = node.auth.rotate_keys().await.unwrap();
+    let old = node.auth.tokens.kid();
+    let new = node.auth.tokens.rotate_keys().await.unwrap();
     assert_ne!(old, new);
-    assert_eq!(node.auth.kid(), new);
-    assert_eq!(node.auth.check(&ada.access), Ok(ada.identity));
+    assert_eq!(node.auth.tokens.kid(), new);
+    assert_eq!(node.auth.tokens.check(&ada.access), Ok(ada.identity));
     let next = node.refresh(&ada.refresh).await.unwrap();
     assert_eq!(jsonwebtoken::decode_header(&next.access).unwrap().kid, Some(new.clone()));
-    assert_eq!(node.restarted().await.kid(), new, "a restart creates no new key");
+    assert_eq!(node.restarted().await.tokens.kid(), new, "a restart creates no new key");
 
     node.advance_ms(11 * 60 * 1000 + 6_000);
-    node.auth.maintain().await.unwrap();
-    assert_eq!(node.auth.check(&ada.access), Err(ErrorCode::Unauthenticated));
+    node.auth.tokens.maintain().await.unwrap();
+    assert_eq!(node.auth.tokens.check(&ada.access), Err(ErrorCode::Unauthenticated));
     let keys = node.records.list::<SigningKey>(Range::all(SigningKey::partition(), 10)).await.unwrap();
     assert_eq!(keys.into_iter().map(|(key, _)| key.kid).collect::<Vec<_>>(), [new]);
 }
@@ -202,12 +202,12 @@ async fn tokens_signed_before_a_key_rotation_stay_valid_until_they_expire() {
 async fn a_ticket_works_once_and_expires() {
     let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap();
-    let ticket = node.auth.ticket(access_of(ada.identity)).await.unwrap();
-    assert_eq!(node.auth.check_ticket(&ticket).await, Ok(access_of(ada.identity)));
-    assert_eq!(node.auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
-    let late = node.auth.ticket(access_of(ada.identity)).await.unwrap();
+    let ticket = node.auth.tokens.ticket(access_of(ada.identity)).await.unwrap();
+    assert_eq!(node.auth.tokens.check_ticket(&ticket).await, Ok(access_of(ada.identity)));
+    assert_eq!(node.auth.tokens.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
+    let late = node.auth.tokens.ticket(access_of(ada.identity)).await.unwrap();
     node.advance_ms(30_001);
-    assert_eq!(node.auth.check_ticket(&late).await, Err(ErrorCode::Unauthenticated));
+    assert_eq!(node.auth.tokens.check_ticket(&late).await, Err(ErrorCode::Unauthenticated));
 }
 
 /// The cache skips only the signature check. Everything else is checked on each use.
@@ -225,7 +225,7 @@ async fn a_cached_token_is_rejected_after_revocation_expiry_or_key_removal() {
     assert_eq!(forger.check(&swapped), REFUSED, "the same signature under other claims");
 
     let Identity { user, login, .. } = bea.identity;
-    forger.node.auth.revoke(user, login).await.unwrap();
+    forger.node.auth.tokens.revoke(user, login).await.unwrap();
     assert_eq!(forger.check(&bea.access), Err(ErrorCode::LoginRevoked));
 
     let token = forger.sign(&forger.header(), &forger.claims);
@@ -234,8 +234,8 @@ async fn a_cached_token_is_rejected_after_revocation_expiry_or_key_removal() {
     assert_eq!(forger.check(&token), Ok(()), "within the leeway");
     forger.node.advance_ms(3_000);
     assert_eq!(forger.check(&token), Err(ErrorCode::TokenExpired));
-    forger.node.auth.rotate_keys().await.unwrap();
+    forger.node.auth.tokens.rotate_keys().await.unwrap();
     forger.node.advance_ms(70_000 + 604_000);
-    forger.node.auth.maintain().await.unwrap();
+    forger.node.auth.tokens.maintain().await.unwrap();
     assert_eq!(forger.check(&token), REFUSED, "its key was deleted");
 }

@@ -14,7 +14,7 @@ fn names(page: &Value) -> Vec<&str> {
 #[tokio::test]
 async fn setup_is_required_until_the_first_administrator_exists() {
     let server = TestApi::new().await;
-    server.auth.ensure_imported_user("archive").await.unwrap();
+    server.auth.accounts.ensure_imported_user("archive").await.unwrap();
     let info = async || server.request("GET", "/v1/server", &[], None).await.json();
     assert_eq!(info().await, json!({ "setup_required": true, "signup": "open", "directory": "all" }));
     server.sign_up("ada").await;
@@ -65,7 +65,7 @@ async fn an_administrator_pages_through_accounts() {
     let server = TestApi::new().await;
     let ada = server.sign_up("ada").await;
     for name in ["dan", "Bob", "cat"] {
-        server.auth.ensure_imported_user(name).await.unwrap();
+        server.auth.accounts.ensure_imported_user(name).await.unwrap();
     }
     let first = server.get(&ada, "/v1/admin/users?limit=2").await;
     assert_eq!(names(&first), ["ada", "Bob"]);
@@ -92,7 +92,7 @@ async fn an_administrator_promotes_and_disables_others_but_cannot_lock_themselve
     for disabled in [true, false] {
         assert_eq!(server.ok(&ada, "PATCH", &bobs, json!({ "disabled": disabled })).await["disabled"], disabled);
         assert_eq!(server.request_as(&bob, "GET", "/v1/me", None).await.code(), "login_revoked");
-        assert_eq!(server.auth.log_in("bob", PASSWORD, origin()).await.is_err(), disabled);
+        assert_eq!(server.auth.sign_in.log_in("bob", PASSWORD, origin()).await.is_err(), disabled);
     }
 }
 
@@ -111,6 +111,6 @@ async fn a_reset_code_works_once_and_signs_out_every_device() {
     assert_eq!(reset(&code, "a new password").await.json(), json!({ "name": "bob" }));
     assert_eq!(reset(&code, "another password").await.code(), "not_found");
     assert_eq!(server.request_as(&bob, "GET", "/v1/me", None).await.code(), "login_revoked");
-    assert!(server.auth.log_in("bob", PASSWORD, origin()).await.is_err());
-    assert!(server.auth.log_in("bob", "a new password", origin()).await.is_ok());
+    assert!(server.auth.sign_in.log_in("bob", PASSWORD, origin()).await.is_err());
+    assert!(server.auth.sign_in.log_in("bob", "a new password", origin()).await.is_ok());
 }

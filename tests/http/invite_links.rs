@@ -79,7 +79,7 @@ async fn a_link_signs_a_newcomer_up_with_its_role_and_channels() {
         assert_eq!(team.preview(&code).await.code(), "not_found");
         assert_eq!(team.sign_up("late", &code).await.code(), "forbidden");
     }
-    assert!(team.server.auth.user_named("late").await.unwrap().is_none());
+    assert!(team.server.auth.accounts.user_named("late").await.unwrap().is_none());
 }
 
 #[tokio::test]
@@ -117,7 +117,7 @@ async fn accepting_again_completes_a_join_but_does_not_undo_a_removal() {
     let team = Team::new(SignUpPolicy::Open).await;
     let code = team.link(&team.owner, json!({ "uses": 1, "channels": [team.general] })).await;
     let (user, auth) = (team.server.add_user("meg").await, &team.server.auth);
-    auth.use_link(&auth.link_by_code(code.as_str().unwrap()).await.unwrap(), user.id).await.unwrap();
+    auth.invitations.use_link(&auth.invitations.link_by_code(code.as_str().unwrap()).await.unwrap(), user.id).await.unwrap();
     assert_eq!(team.accept(&user, &code).await.json()["channels"], json!([team.general]));
     team.server.ok(&user, "POST", &format!("/v1/rooms/{}/leave", team.general), json!({})).await;
     assert_eq!(team.accept(&user, &code).await.json()["channels"], json!([]));
@@ -164,7 +164,7 @@ async fn a_link_stops_working_once_revoked_or_its_creator_loses_permission() {
         match cause {
             "demoted" => team.change_member("PUT", &creator, json!({ "role": "member" })).await,
             "removed" => team.change_member("DELETE", &creator, json!({})).await,
-            "disabled" => team.server.auth.set_disabled(cause, true).await.unwrap(),
+            "disabled" => team.server.auth.sign_in.set_disabled(cause, true).await.unwrap(),
             _ => drop(team.server.ok(&team.owner, "DELETE", &revoke, json!({})).await),
         }
         assert_eq!(team.sign_up("new", &code).await.code(), "forbidden", "{cause}");
@@ -231,7 +231,7 @@ async fn only_workspace_members_preview_public_channels() {
 async fn a_link_used_before_an_upgrade_does_not_undo_a_removal() {
     let team = Team::new(SignUpPolicy::Open).await;
     let (code, user) = (team.link(&team.owner, json!({})).await, team.server.add_user("meg").await);
-    let link = team.server.auth.link_by_code(code.as_str().unwrap()).await.unwrap();
+    let link = team.server.auth.invitations.link_by_code(code.as_str().unwrap()).await.unwrap();
     // The request that release 0.2.0 makes for the link.
     let (token, key) = (format!("Bearer {}", team.owner.access), format!("invite {} {}", link.id, user.id));
     let headers = [("authorization", token.as_str()), ("idempotency-key", key.as_str())];

@@ -11,8 +11,8 @@ impl TestApi {
     /// Creates a signed-in user under any sign-up policy.
     pub async fn add_user(&self, name: &str) -> User {
         let new = NewUser { name: name.into(), display: String::new(), password: PASSWORD.into(), admin: false };
-        let id = self.auth.add_user(new).await.unwrap().id;
-        let signed_in = self.auth.start_login(id, origin()).await.unwrap();
+        let id = self.auth.sign_in.add_user(new).await.unwrap().id;
+        let signed_in = self.auth.tokens.start_login(id, origin()).await.unwrap();
         User { id, access: signed_in.access, refresh: signed_in.refresh }
     }
 

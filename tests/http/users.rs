@@ -103,7 +103,7 @@ async fn a_signed_in_user_gets_a_ticket() {
     let server = TestApi::new().await;
     let ada = server.sign_up("ada").await;
     let ticket = server.request_as(&ada, "POST", "/v1/auth/ticket", None).await.json();
-    assert_eq!(server.auth.check_ticket(ticket["ticket"].as_str().unwrap()).await.unwrap().identity.user, ada.id);
+    assert_eq!(server.auth.tokens.check_ticket(ticket["ticket"].as_str().unwrap()).await.unwrap().identity.user, ada.id);
     assert_eq!(ticket["expires_in_s"], 30);
 }
 
@@ -141,7 +141,7 @@ async fn only_administrators_manage_invitations() {
     let server = TestApi::with(|auth, _| auth.signup = hubbub_auth::SignUpPolicy::Invite).await;
     let add = |name: &str| hubbub_auth::NewUser { name: name.into(), display: String::new(), password: PASSWORD.into(), admin: false };
     for name in ["ada", "bob"] {
-        server.auth.add_user(add(name)).await.unwrap();
+        server.auth.sign_in.add_user(add(name)).await.unwrap();
     }
     let mut users = Vec::new();
     for name in ["ada", "bob"] {

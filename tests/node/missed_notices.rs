@@ -10,7 +10,7 @@ use cluster::link::{Lane, LinkHandler, SenderInfo};
 use cluster::{NodeId, Ring, Table};
 use features::Host;
 use features::moderation::SERVER;
-use hubbub_auth::{Auth, Config};
+use hubbub_auth::{Auth, Config, Dependencies};
 use loadtest::client::{Received, Socket};
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::client::{Ping, RoomCommand, Subscribe};
@@ -21,7 +21,7 @@ use schema::{ClientEvent, CloseCode, Cmid, RoomId, RoomKind, RoomSettings, Serve
 use store::{Expect, RecordsExt, SimStore};
 use uuid::Uuid;
 
-use crate::support::auth::{now_ms, origin};
+use crate::support::auth::{dependencies, now_ms, origin};
 use crate::support::server::{TestServer, close_code};
 
 const MINUTE_MS: u64 = 60_000;
@@ -30,16 +30,20 @@ pub(super) const DEADLINE: Duration = Duration::from_secs(60);
 
 /// An `Auth` on the node's store whose clock is behind. It sends no notices.
 pub(super) async fn auth_in_the_past(node: &Node, behind_ms: &Arc<AtomicU64>) -> Auth {
+    Auth::start(Config::default(), dependencies_in_the_past(node, behind_ms).await).await.unwrap()
+}
+
+async fn dependencies_in_the_past(node: &Node, behind_ms: &Arc<AtomicU64>) -> Dependencies {
     let behind_ms = behind_ms.clone();
     let clock = move || now_ms() - behind_ms.load(Ordering::SeqCst);
-    Auth::open_at(node.env().records.clone(), Config::default(), Arc::new(clock)).await.unwrap()
+    Dependencies { clock: Arc::new(clock), ..dependencies(node.env().records.clone()).await }
 }
 
 /// An `Auth` of the node that last loaded the revocations this long ago.
 async fn auth_after_gap(node: &Node, gap_ms: u64) -> Auth {
     let behind_ms = Arc::new(AtomicU64::new(gap_ms));
-    let auth = auth_in_the_past(node, &behind_ms).await;
-    auth.signal_through(Host::new(node.clone()));
+    let dependencies = Dependencies { host: Host::new(node.clone()), ..dependencies_in_the_past(node, &behind_ms).await };
+    let auth = Auth::start(Config::default(), dependencies).await.unwrap();
     behind_ms.store(0, Ordering::SeqCst);
     auth
 }
@@ -83,23 +87,23 @@ async fn after_a_gap_that_outlasts_the_revocations_only_ended_logins_lose_their_
     }
 
     let elsewhere = auth_in_the_past(node, &Arc::new(AtomicU64::new(12 * MINUTE_MS))).await;
-    elsewhere.set_disabled("ann", true).await.unwrap();
-    elsewhere.log_out(signed_out.identity).await.unwrap();
-    elsewhere.log_out(deleted.identity).await.unwrap();
+    elsewhere.sign_in.set_disabled("ann", true).await.unwrap();
+    elsewhere.tokens.log_out(signed_out.identity).await.unwrap();
+    elsewhere.tokens.log_out(deleted.identity).await.unwrap();
     // A new login deletes the row of the ended one.
-    elsewhere.start_login(deleted.identity.user, origin()).await.unwrap();
+    elsewhere.tokens.start_login(deleted.identity.user, origin()).await.unwrap();
     let host = Host::new(node.clone());
     let tenant = RoomId(Uuid::now_v7());
     features::tenants::assign(&host, TenancyKind::User, suspended.identity.user.0, tenant).await.unwrap();
     host.records().store(&TenantState { suspended: true, ..TenantState::initial(tenant) }, Expect::Any).await.unwrap();
-    server.node.auth.maintain().await.unwrap();
+    server.node.auth.tokens.maintain().await.unwrap();
     for socket in &mut ended {
         assert!(is_undisturbed(socket).await, "the revocations have expired");
     }
 
     let returned = auth_after_gap(node, 13 * MINUTE_MS).await;
-    returned.maintain().await.unwrap();
-    tokio::spawn(returned.run_maintenance());
+    returned.tokens.maintain().await.unwrap();
+    tokio::spawn(returned.tokens.run_maintenance());
     for socket in ended {
         assert_eq!(close_code(socket).await, CloseCode::Revoked.number());
     }
@@ -129,7 +133,7 @@ async fn after_a_short_gap_a_banned_viewer_is_unsubscribed_and_refused() {
     let user = ann.identity.user;
     let ban = Sanction { user, kind: SanctionKind::Ban, channel: Some(room), reason: String::new(), by: owner, at: now_ms(), until: None };
     host.records().store(&ModerationRow { scope: SERVER, item: ModerationItem::Sanction(ban) }, Expect::Any).await.unwrap();
-    auth_after_gap(&server.node.node, MINUTE_MS).await.maintain().await.unwrap();
+    auth_after_gap(&server.node.node, MINUTE_MS).await.tokens.maintain().await.unwrap();
     assert!(matches!(next_outcome(&mut banned).await, ServerEvent::Unsubscribed(end) if end.reason == UnsubscribeReason::Banned));
     assert!(matches!(request(&mut banned, &subscribe).await, ServerEvent::Error(_)), "the cached sanctions are current");
     assert!(is_undisturbed(&mut other).await);
@@ -142,14 +146,14 @@ async fn a_store_outage_causes_one_revalidation_once_it_is_over() {
     let mut revalidations = node.revalidations();
     let auth = auth_after_gap(&node, 5 * MINUTE_MS).await;
     store.fail_reads(usize::MAX);
-    assert!(auth.maintain().await.is_err());
+    assert!(auth.tokens.maintain().await.is_err());
     assert!(!revalidations.has_changed().unwrap());
 
     store.fail_reads(0);
-    auth.maintain().await.unwrap();
+    auth.tokens.maintain().await.unwrap();
     assert!(revalidations.has_changed().unwrap(), "the failure did not count as a reload");
     revalidations.mark_unchanged();
-    auth.maintain().await.unwrap();
+    auth.tokens.maintain().await.unwrap();
     assert!(!revalidations.has_changed().unwrap());
 }
 
@@ -164,6 +168,6 @@ async fn a_link_change_during_start_up_does_not_wait_for_the_periodic_reload() {
     assert_eq!(*node.link_changes().borrow(), 1);
 
     let mut revalidations = node.revalidations();
-    tokio::spawn(auth.run_maintenance());
+    tokio::spawn(auth.tokens.run_maintenance());
     tokio::time::timeout(Duration::from_secs(5), revalidations.changed()).await.expect("a revalidation starts").unwrap();
 }

@@ -20,10 +20,10 @@ async fn only_an_access_token_or_unused_ticket_authenticates_a_socket() {
     let server = TestServer::new().await;
     let ada = server.sign_up("ada").await;
     server.connect(&ada).await;
-    let ticket = server.node.auth.ticket(access_of(ada.identity)).await.unwrap();
+    let ticket = server.node.auth.tokens.ticket(access_of(ada.identity)).await.unwrap();
     assert!(receives_ready(&mut server.hello(hello_with_ticket(&ticket)).await).await);
 
-    let unspent = server.node.auth.ticket(access_of(ada.identity)).await.unwrap();
+    let unspent = server.node.auth.tokens.ticket(access_of(ada.identity)).await.unwrap();
     for hello in [
         hello_with_ticket(&ticket),
         hello_with_token(&unspent),
@@ -41,8 +41,8 @@ async fn a_socket_ends_once_the_jwt_and_the_access_token_have_both_expired() {
     let server = TestServer::new().await;
     let user = server.sign_up("ada").await.identity.user;
     let earlier = auth_in_the_past(&server.node.node, &Arc::new(AtomicU64::new(595_000))).await;
-    let short = earlier.issue_access_for_jwt(user, origin(), now_ms() / 1000 - 60).await.unwrap();
-    let long = earlier.issue_access_for_jwt(user, origin(), now_ms() / 1000 + 3_600).await.unwrap();
+    let short = earlier.tokens.issue_access_for_jwt(user, origin(), now_ms() / 1000 - 60).await.unwrap();
+    let long = earlier.tokens.issue_access_for_jwt(user, origin(), now_ms() / 1000 + 3_600).await.unwrap();
     let mut ending = server.hello(hello_with_token(&short.access)).await;
     let mut lasting = server.hello(hello_with_token(&long.access)).await;
     assert!(receives_ready(&mut ending).await && receives_ready(&mut lasting).await);
@@ -67,14 +67,14 @@ async fn every_way_of_ending_a_login_closes_its_sockets() {
         let socket = server.connect(&phone).await;
         let user = phone.identity.user;
         match cause {
-            "revoked" => auth.revoke(user, phone.identity.login).await.unwrap(),
-            "logged out" => auth.log_out(phone.identity).await.unwrap(),
-            "logged out everywhere" => auth.log_out_all(user, None).await.unwrap(),
-            "password set by an administrator" => auth.set_password("ada", PASSWORD).await.unwrap(),
-            "disabled" => auth.set_disabled("ada", true).await.unwrap(),
+            "revoked" => auth.tokens.revoke(user, phone.identity.login).await.unwrap(),
+            "logged out" => auth.tokens.log_out(phone.identity).await.unwrap(),
+            "logged out everywhere" => auth.tokens.log_out_all(user, None).await.unwrap(),
+            "password set by an administrator" => auth.sign_in.set_password("ada", PASSWORD).await.unwrap(),
+            "disabled" => auth.sign_in.set_disabled("ada", true).await.unwrap(),
             _ => {
-                auth.refresh(&phone.refresh, origin().address, None).await.unwrap();
-                assert_eq!(auth.refresh(&phone.refresh, origin().address, None).await.err(), Some(hubbub_auth::Error::LoginRevoked));
+                auth.tokens.refresh(&phone.refresh, origin().address, None).await.unwrap();
+                assert_eq!(auth.tokens.refresh(&phone.refresh, origin().address, None).await.err(), Some(hubbub_auth::Error::LoginRevoked));
             }
         }
         assert_eq!(close_code(socket).await, CloseCode::Revoked.number(), "{cause}");
@@ -92,7 +92,7 @@ async fn a_new_password_closes_the_sockets_of_the_other_devices_only() {
     let (phone, laptop) = (server.sign_up("ada").await, server.log_in("ada").await);
     let bob = server.sign_up("bob").await;
     let (on_phone, mut on_laptop, mut bobs) = (server.connect(&phone).await, server.connect(&laptop).await, server.connect(&bob).await);
-    server.node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
+    server.node.auth.sign_in.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
     assert_eq!(close_code(on_phone).await, CloseCode::Revoked.number());
     assert!(responds_to_ping(&mut on_laptop).await && responds_to_ping(&mut bobs).await);
 }
@@ -116,8 +116,8 @@ async fn the_socket_of_an_expired_login_can_be_signed_out_and_ends_with_its_row(
         let (login, _) = host.records().fetch::<Login>(Login::key_of(user, login)).await.unwrap().unwrap();
         host.records().store(&Login { expires_at: now_ms() - Login::RETAINED_MS - 1_000, ..login }, Expect::Any).await.unwrap();
     }
-    assert_eq!(server.node.auth.devices(phone.identity).await.unwrap().inactive.len(), 2);
-    server.node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
+    assert_eq!(server.node.auth.tokens.devices(phone.identity).await.unwrap().inactive.len(), 2);
+    server.node.auth.tokens.revoke(phone.identity.user, phone.identity.login).await.unwrap();
     assert_eq!(close_code(on_phone).await, CloseCode::Revoked.number());
     // A sign-in deletes the rows of long expired logins.
     server.log_in("ada").await;

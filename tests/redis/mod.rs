@@ -6,14 +6,14 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
-use hubbub_auth::{Auth, Config, Error, Identity, SignedIn};
+use hubbub_auth::{Auth, Config, Dependencies, Error, Identity, SignedIn};
 use rustix::process::{Pid, Signal, kill_process};
 use schema::{ErrorCode, InstallationId};
 use store::ephemeral::{FallbackEphemeral, Memory, Redis, RedisConfig};
 use store::{Records, SimStore};
 use uuid::Uuid;
 
-use crate::support::auth::{PASSWORD, access_of, origin, sign_up_request};
+use crate::support::auth::{PASSWORD, access_of, dependencies, origin, sign_up_request};
 
 struct Server {
     port: u16,
@@ -74,7 +74,8 @@ impl Node {
         let ephemeral = Arc::new(FallbackEphemeral::new(Arc::new(redis), Memory::new()));
         // Long enough that the budget never refills during a test, however slow.
         let config = Config { signup: hubbub_auth::SignUpPolicy::Open, account_interval_ms: 3_600_000, ..Config::default() };
-        let auth = Auth::open_with_ephemeral(records.clone(), ephemeral.clone(), config).await.expect("sign-in opens");
+        let dependencies = Dependencies { ephemeral: ephemeral.clone(), ..dependencies(records.clone()).await };
+        let auth = Auth::start(config, dependencies).await.expect("sign-in opens");
         let node = Self { auth, ephemeral };
         node.wait_for_redis().await;
         node
@@ -86,17 +87,17 @@ impl Node {
         }
     }
     async fn log_in(&self, password: &str) -> Result<SignedIn, Error> {
-        self.auth.log_in("ada", password, origin()).await
+        self.auth.sign_in.log_in("ada", password, origin()).await
     }
     /// Checks that a user can sign in and redeem a ticket once.
     async fn assert_serves(&self) {
         let ada = self.log_in(PASSWORD).await.expect("ada signs in").identity;
-        let ticket = self.auth.ticket(access_of(ada)).await.expect("a ticket is issued");
+        let ticket = self.auth.tokens.ticket(access_of(ada)).await.expect("a ticket is issued");
         self.assert_single_use(&ticket, ada).await;
     }
     async fn assert_single_use(&self, ticket: &str, identity: Identity) {
-        assert_eq!(self.auth.check_ticket(ticket).await, Ok(access_of(identity)));
-        assert_eq!(self.auth.check_ticket(ticket).await, Err(ErrorCode::Unauthenticated));
+        assert_eq!(self.auth.tokens.check_ticket(ticket).await, Ok(access_of(identity)));
+        assert_eq!(self.auth.tokens.check_ticket(ticket).await, Err(ErrorCode::Unauthenticated));
     }
 }
 
@@ -104,16 +105,16 @@ async fn cluster() -> (Server, [Node; 2], Identity) {
     let (server, installation) = (Server::start(), InstallationId(Uuid::now_v7()));
     let records: Arc<dyn Records> = Arc::new(SimStore::default());
     let nodes = [Node::start(&server, &records, installation).await, Node::start(&server, &records, installation).await];
-    let ada = nodes[0].auth.sign_up(sign_up_request("ada"), origin()).await.expect("ada signs up").identity;
+    let ada = nodes[0].auth.sign_in.sign_up(sign_up_request("ada"), origin()).await.expect("ada signs up").identity;
     (server, nodes, ada)
 }
 
 /// Checks that a ticket from either node works on the other.
 async fn assert_tickets_shared(nodes: &[Node; 2], ada: Identity) {
     for (issuer, redeemer) in [(0, 1), (1, 0)] {
-        let ticket = nodes[issuer].auth.ticket(access_of(ada)).await.expect("a ticket is issued");
+        let ticket = nodes[issuer].auth.tokens.ticket(access_of(ada)).await.expect("a ticket is issued");
         nodes[redeemer].assert_single_use(&ticket, ada).await;
-        assert_eq!(nodes[issuer].auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
+        assert_eq!(nodes[issuer].auth.tokens.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
     }
 }
 
@@ -140,7 +141,7 @@ async fn sign_in_survives_redis_faults() {
     for (name, inject, heal) in faults {
         println!("{name}");
         assert_tickets_shared(&nodes, ada).await;
-        let issued_before = nodes[0].auth.ticket(access_of(ada)).await.expect("a ticket is issued");
+        let issued_before = nodes[0].auth.tokens.ticket(access_of(ada)).await.expect("a ticket is issued");
         inject(&mut server);
         nodes[0].assert_single_use(&issued_before, ada).await;
         for node in &nodes {

@@ -19,7 +19,7 @@ impl TestRouter {
     pub async fn start(auth: hubbub_auth::Config, http: Config, directory: DirectoryScope) -> Self {
         loadtest::process::raise_open_files();
         let store = Arc::new(SimStore::default());
-        let auth = Auth::open(store.clone(), auth).await.unwrap();
+        let auth = super::auth::open(store.clone(), auth).await;
         let config = actors::Config { slots: 4, ..actors::Config::default() };
         let node = Node::start(config, store.clone(), store, Vec::new()).await.unwrap();
         let router = Http::with_directory(auth.clone(), node.clone(), Box::new(|_| Ok(())), http, directory).router();

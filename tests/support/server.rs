@@ -40,12 +40,12 @@ impl TestServer {
 
     pub async fn sign_up(&self, name: &str) -> SignedIn {
         let new = NewUser { name: name.into(), display: String::new(), password: PASSWORD.into(), admin: false };
-        self.node.auth.add_user(new).await.unwrap();
+        self.node.auth.sign_in.add_user(new).await.unwrap();
         self.log_in(name).await
     }
 
     pub async fn log_in(&self, name: &str) -> SignedIn {
-        self.node.auth.log_in(name, PASSWORD, origin()).await.unwrap()
+        self.node.auth.sign_in.log_in(name, PASSWORD, origin()).await.unwrap()
     }
 
     /// Opens a socket and sends `hello`.

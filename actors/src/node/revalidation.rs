@@ -1,4 +1,4 @@
-//! The operations with which a node makes up for notices that it may have missed. `Auth` decides when.
+//! The operations with which a node makes up for notices that it may have missed. `Tokens` decides when.
 
 use cluster::recovery::Work;
 use schema::{LoginId, RoomId, UserId};

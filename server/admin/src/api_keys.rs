@@ -4,7 +4,7 @@ use actors::Node;
 use features::Host;
 use features::integrations::Registry;
 use features::server_api::ApiKeys;
-use hubbub_auth::Auth;
+use hubbub_auth::SignIn;
 use schema::IntegrationId;
 use schema::error::RequestError;
 use schema::rest::CreateApiKey;
@@ -20,13 +20,13 @@ pub enum ApiKeyAdminCommand {
     Revoke(IntegrationId),
 }
 
-pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
+pub async fn execute(sign_in: &SignIn, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
     let keys = ApiKeys::new(Registry::new(Host::new(node.clone())));
     let refused = |error: RequestError| Refused::new(error.code, error.message);
     match command {
         ApiKeyAdminCommand::Create(request) => {
             ApiKeys::validate(&request).map_err(refused)?;
-            auth.close_setup().await?;
+            sign_in.close_setup().await?;
             keys.create(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
         }
         ApiKeyAdminCommand::List => keys.list().await.map(|keys| AdminResponse::ApiKeys { keys }).map_err(refused),

@@ -55,7 +55,7 @@ impl Entry {
             | AdminCommand::DisableUser { name, .. }
             | AdminCommand::PromoteUser { name }
             | AdminCommand::ResetTotp { name } => {
-                handler.auth.user_named(name).await.ok().flatten().map(|user| ("user", user.id.to_string()))
+                handler.auth.accounts.user_named(name).await.ok().flatten().map(|user| ("user", user.id.to_string()))
             }
             AdminCommand::ApiKey(ApiKeyAdminCommand::Revoke(key)) => Some(("key", key.to_string())),
             AdminCommand::AddUser { admin, .. } => Some(("admin", admin.to_string())),

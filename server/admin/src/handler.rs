@@ -79,36 +79,36 @@ impl AdminHandler {
     async fn execute(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
         match command {
             AdminCommand::AddUser { name, display, password, admin } => {
-                let user = self.auth.add_user(NewUser { name, display, password, admin }).await?;
+                let user = self.auth.sign_in.add_user(NewUser { name, display, password, admin }).await?;
                 Ok(AdminResponse::User(user_entry(user)))
             }
             AdminCommand::EnsureUsers { users, sign_in_as } => users::ensure(&self.auth, users, sign_in_as).await,
             AdminCommand::ListUsers { after, limit } => {
-                let users = self.auth.users(&after, limit.min(USERS_PAGE_MAX)).await?;
+                let users = self.auth.accounts.users(&after, limit.min(USERS_PAGE_MAX)).await?;
                 Ok(AdminResponse::Users { users: users.into_iter().map(user_entry).collect() })
             }
             AdminCommand::SetPassword { name, password } => {
-                self.auth.set_password(&name, &password).await?;
+                self.auth.sign_in.set_password(&name, &password).await?;
                 Ok(AdminResponse::Done {})
             }
             AdminCommand::DisableUser { name, disabled } => {
-                self.auth.set_disabled(&name, disabled).await?;
+                self.auth.sign_in.set_disabled(&name, disabled).await?;
                 Ok(AdminResponse::Done {})
             }
             AdminCommand::PromoteUser { name } => {
                 let update = rest::UpdateUser { admin: Some(true), disabled: None };
-                self.auth.update_account(UserId::SYSTEM, self.find_user(&name).await?, update).await?;
+                self.auth.sign_in.update_account(UserId::SYSTEM, self.find_user(&name).await?, update).await?;
                 Ok(AdminResponse::Done {})
             }
             AdminCommand::ResetTotp { name } => {
-                self.auth.remove_totp(self.find_user(&name).await?).await?;
+                self.auth.sign_in.remove_totp(self.find_user(&name).await?).await?;
                 Ok(AdminResponse::Done {})
             }
             AdminCommand::EraseUser { user } => self.erase(&user).await,
             AdminCommand::ErasureReceipt { receipt } => Ok(AdminResponse::Erasure(self.erasures().receipt(&receipt).await?)),
-            AdminCommand::Invite(request) => Ok(AdminResponse::Invited(self.auth.create_invite(None, request).await?)),
+            AdminCommand::Invite(request) => Ok(AdminResponse::Invited(self.auth.invitations.create_invite(None, request).await?)),
             AdminCommand::Token { name, label } => self.issue_token(&name, label).await,
-            AdminCommand::RotateKeys {} => Ok(AdminResponse::Key { kid: self.auth.rotate_keys().await? }),
+            AdminCommand::RotateKeys {} => Ok(AdminResponse::Key { kid: self.auth.tokens.rotate_keys().await? }),
             AdminCommand::AddMasterKey { current, new } => {
                 keyring::add_key(&*self.records, &current, &new).await?;
                 Ok(AdminResponse::Done {})
@@ -117,11 +117,11 @@ impl AdminHandler {
                 keyring::remove_other_keys(&*self.records, &current).await?;
                 Ok(AdminResponse::Done {})
             }
-            AdminCommand::ApiKey(command) => super::api_keys::execute(&self.auth, &self.node, command).await,
+            AdminCommand::ApiKey(command) => super::api_keys::execute(&self.auth.sign_in, &self.node, command).await,
             AdminCommand::Transfer(command) => transfer_response(self.transfer_service()?.execute(command).await),
             AdminCommand::UserApiKeys { name } => {
                 let keys = ApiKeys::new(Registry::new(features::Host::new(self.node.clone())));
-                Ok(AdminResponse::ApiKeys { keys: self.auth.api_keys_of(self.find_user(&name).await?, &keys).await? })
+                Ok(AdminResponse::ApiKeys { keys: self.auth.sign_in.api_keys_of(self.find_user(&name).await?, &keys).await? })
             }
             AdminCommand::RepairRoom(request) => Ok(super::repair::poll(&self.node, request).await),
             AdminCommand::MasterKeys { current } => {
@@ -147,7 +147,7 @@ impl AdminHandler {
                 let page = self.export_page(room, after).await?;
                 let mut names = HashMap::new();
                 for user in export::referenced_users(&page) {
-                    names.extend(self.auth.user(user).await?.map(|found| (user, found.name)));
+                    names.extend(self.auth.accounts.user(user).await?.map(|found| (user, found.name)));
                 }
                 Ok(AdminResponse::ExportedLines { lines: export::lines(&page, &names), to: page.to, head: page.head })
             }
@@ -194,7 +194,7 @@ impl AdminHandler {
             Ok(id) if user.contains('-') => id,
             _ => self.find_user(user).await?,
         };
-        Ok(AdminResponse::Erasure(self.auth.request_erasure(&self.erasures(), user, rest::ErasureRequester::Cli).await?))
+        Ok(AdminResponse::Erasure(self.auth.sign_in.request_erasure(&self.erasures(), user, rest::ErasureRequester::Cli).await?))
     }
 
     async fn measurements(&self) -> Result<Measurements, Refused> {
@@ -216,7 +216,7 @@ impl AdminHandler {
     async fn issue_token(&self, name: &str, label: String) -> Result<AdminResponse, Refused> {
         let user = self.find_user(name).await?;
         let origin = Origin { address: IpAddr::V4(Ipv4Addr::LOCALHOST), device: DeviceId(Uuid::now_v7()), label };
-        let signed_in = self.auth.start_login(user, origin).await?;
+        let signed_in = self.auth.tokens.start_login(user, origin).await?;
         let access = signed_in.access;
         let refresh = signed_in.refresh;
         Ok(AdminResponse::Token { user, access, expires_in_s: auth::ACCESS_S, refresh })
@@ -240,7 +240,7 @@ impl AdminHandler {
     }
 
     async fn find_user(&self, name: &str) -> Result<UserId, Refused> {
-        let user = self.auth.user_named(name).await?;
+        let user = self.auth.accounts.user_named(name).await?;
         user.map(|user| user.id).ok_or_else(|| Refused::new(ErrorCode::NotFound, format!("there is no user named \"{name}\"")))
     }
 

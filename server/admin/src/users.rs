@@ -29,12 +29,12 @@ pub async fn ensure(auth: &Auth, users: Vec<UserSpec>, sign_in_as: Option<String
 }
 
 async fn ensure_one(auth: &Auth, spec: UserSpec, label: Option<&str>) -> Result<EnsuredUser, auth::Error> {
-    let (user, is_new) = auth.ensure_user(&spec.name, &spec.display).await?;
+    let (user, is_new) = auth.accounts.ensure_user(&spec.name, &spec.display).await?;
     let mut signed_in = None;
     if let Some(label) = label {
         let device = DeviceId(Uuid::now_v7());
         let origin = Origin { address: IpAddr::V4(Ipv4Addr::LOCALHOST), device, label: label.to_owned() };
-        let auth::SignedIn { identity, access, refresh } = auth.start_login(user.id, origin).await?;
+        let auth::SignedIn { identity, access, refresh } = auth.tokens.start_login(user.id, origin).await?;
         signed_in = Some(SignedInEntry { device, login: identity.login, access, expires_in_s: auth::refresh_after_s().into(), refresh });
     }
     Ok(EnsuredUser { id: user.id, name: user.name, is_new, signed_in })

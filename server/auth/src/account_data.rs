@@ -1,16 +1,21 @@
 //! Connects the profile and the signed-in devices to data export and erasure.
 
+use std::sync::Arc;
+
 use features::personal::{BoxFuture, PersonalData};
-use features::privacy::Accounts;
 use schema::{DeviceId, LoginId, UserId};
 use serde_json::{Value, json};
 
-use super::{Auth, Error, Identity};
+use crate::{Accounts, Error, Identity, SignIn, Tokens};
 
-pub struct ProfileData(pub Auth);
-pub struct DeviceData(pub Auth);
+pub struct ProfileData {
+    pub accounts: Arc<Accounts>,
+    pub sign_in: Arc<SignIn>,
+}
 
-impl Accounts for ProfileData {
+pub struct DeviceData(pub Arc<Tokens>);
+
+impl features::privacy::Accounts for ProfileData {
     fn anonymize(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         self.erase(user)
     }
@@ -23,8 +28,8 @@ impl PersonalData for ProfileData {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
         Box::pin(async move {
-            let account = self.0.user(user).await?.ok_or(Error::NotFound)?;
-            let settings = self.0.stored_settings(user).await?;
+            let account = self.accounts.user(user).await?.ok_or(Error::NotFound)?;
+            let settings = self.accounts.stored_settings(user).await?;
             let mut profile = json!(account);
             profile["status_text"] = json!(settings.status_text);
             if let Some(until) = settings.status_until {
@@ -37,8 +42,8 @@ impl PersonalData for ProfileData {
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
-            self.0.anonymize(user).await?;
-            self.0.erase_reported_profile(user).await
+            self.sign_in.anonymize(user).await?;
+            self.accounts.erase_reported_profile(user).await
         })
     }
 }

@@ -1,4 +1,4 @@
-//! What `Auth` needs from the rest of the node. Every field is required, so the compiler reports one that the wiring omits.
+//! What authentication needs from the rest of the node. Every field is required, so the compiler reports one that the wiring omits.
 
 use std::sync::Arc;
 
@@ -7,73 +7,67 @@ use features::jobs::Queue;
 use features::moderation::Moderation;
 use features::platform::attempts::SharedAttempts;
 use features::webhooks::Notices;
+use futures_util::future::BoxFuture;
+use schema::{LoginId, UserId};
+use store::Records;
+use store::ephemeral::{Clock, Ephemeral};
 
-use super::external::OnNewIdentity;
-use super::{Auth, LinkingPolicy, OnRevoked, OnSignedOut, SignInPolicy};
+use crate::{LinkingPolicy, OnNewIdentity, SignInPolicy};
 
 pub struct Dependencies {
+    pub records: Arc<dyn Records>,
+    /// Holds tickets and attempt counters.
+    pub ephemeral: Arc<dyn Ephemeral>,
+    /// Makes limits on attempts hold across a cluster whose `Ephemeral` is not shared. `None` if it is shared, or on a single node.
+    pub shared_attempts: Option<Arc<SharedAttempts>>,
+    /// Returns milliseconds since the Unix epoch.
+    pub clock: Clock,
     pub host: Host,
     /// Reports account changes to webhooks.
     pub notices: Notices,
     /// Sends security notices by e-mail. `None` without a mail server.
     pub notice_queue: Option<Queue>,
+    /// Applies content rules to names. `None` for an offline command.
+    pub moderation: Option<Moderation>,
     pub policy: SignInPolicy,
     pub linking: LinkingPolicy,
-    /// `None` for an offline command, which has no clients.
-    pub serving: Option<Serving>,
-}
-
-/// The dependencies of a node that serves clients.
-pub struct Serving {
-    pub moderation: Moderation,
-    /// Makes limits on attempts hold across a cluster whose `Ephemeral` is not shared. `None` if it is shared, or on a single node.
-    pub shared_attempts: Option<Arc<SharedAttempts>>,
-    pub on_revoked: OnRevoked,
-    pub on_signed_out: OnSignedOut,
+    pub login_hooks: LoginHooks,
     pub on_new_identity: OnNewIdentity,
 }
 
-/// An `Auth` from a released constructor has no `Dependencies`, and uses what its setters have supplied.
-impl Auth {
-    fn dependencies(&self) -> Option<&Dependencies> {
-        self.0.dependencies.as_ref()
+impl Dependencies {
+    /// For a process without clients, such as an offline command: it has no sockets to close, no mail and no sign-in rules.
+    pub fn without_clients(records: Arc<dyn Records>, host: Host, notices: Notices) -> Self {
+        Self {
+            records,
+            ephemeral: Arc::new(store::ephemeral::Memory::default()),
+            shared_attempts: None,
+            clock: Arc::new(actors::now_ms),
+            host,
+            notices,
+            notice_queue: None,
+            moderation: None,
+            policy: SignInPolicy::default(),
+            linking: LinkingPolicy::default(),
+            login_hooks: LoginHooks {
+                on_revoked: Box::new(|_, _| {}),
+                on_revocation_loaded: Box::new(|_, _| {}),
+                on_signed_out: Box::new(|_| Box::pin(async {})),
+            },
+            on_new_identity: Box::new(|_, _| Box::pin(async { Ok(false) })),
+        }
     }
+}
 
-    pub(crate) fn serving(&self) -> Option<&Serving> {
-        self.dependencies()?.serving.as_ref()
-    }
+pub type OnRevoked = Box<dyn Fn(UserId, LoginId) + Send + Sync>;
+pub type OnSignedOut = Box<dyn Fn(UserId) -> BoxFuture<'static, ()> + Send + Sync>;
 
-    pub(crate) fn notice_queue(&self) -> Option<&Queue> {
-        self.dependencies()?.notice_queue.as_ref()
-    }
-
-    pub(crate) fn host(&self) -> Option<&Host> {
-        self.dependencies().map(|given| &given.host).or(self.0.late.host.get())
-    }
-
-    pub(crate) fn notices(&self) -> Option<&Notices> {
-        self.dependencies().map(|given| &given.notices).or(self.0.late.notices.get())
-    }
-
-    /// The released `set_policy` also applies to the `Auth` of an offline command, whose own policy is empty.
-    pub(crate) fn policy(&self) -> Option<&SignInPolicy> {
-        let set_later = self.0.late.policy.get().filter(|_| self.serving().is_none());
-        set_later.or(self.dependencies().map(|given| &given.policy))
-    }
-
-    pub(crate) fn linking(&self) -> Option<&LinkingPolicy> {
-        self.dependencies().map(|given| &given.linking).or(self.0.late.linking.get())
-    }
-
-    pub(crate) fn shared_attempts(&self) -> Option<&Arc<SharedAttempts>> {
-        self.serving().and_then(|given| given.shared_attempts.as_ref()).or(self.0.late.shared_attempts.get())
-    }
-
-    pub(crate) fn revoked_hook(&self) -> Option<&OnRevoked> {
-        self.serving().map(|given| &given.on_revoked).or(self.0.late.on_revoked.get())
-    }
-
-    pub(crate) fn signed_out_hook(&self) -> Option<&OnSignedOut> {
-        self.serving().map(|given| &given.on_signed_out).or(self.0.late.on_signed_out.get())
-    }
+/// What happens elsewhere when a login ends.
+pub struct LoginHooks {
+    /// This node has revoked the login. It must close the login's sockets on every node.
+    pub on_revoked: OnRevoked,
+    /// A reload has found the revocation. Every node reloads for itself, so it closes only this node's sockets.
+    pub on_revocation_loaded: OnRevoked,
+    /// Runs after `on_revoked`, before the sign-out is acknowledged.
+    pub on_signed_out: OnSignedOut,
 }

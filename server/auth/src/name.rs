@@ -2,7 +2,7 @@
 
 use schema::limits::{NAME_CHARS_MAX, PASSWORD_BYTES_MAX, PASSWORD_BYTES_MIN, USERNAME_BYTES_MAX};
 
-use super::{Error, unicode};
+use crate::{Error, unicode};
 
 const STATUS_CHARS_MAX: usize = 140;
 pub const USERNAME_BYTES_MIN: usize = 2;

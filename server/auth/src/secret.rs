@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use super::Error;
+use crate::Error;
 
 /// Returns a random secret of 43 characters.
 pub fn generate() -> Result<String, Error> {

@@ -23,7 +23,7 @@ pub struct Filter {
 }
 
 pub async fn users(State(http): State<Http>, QueryParams(filter): QueryParams<Filter>) -> Result<Json<AdminUsers>, Problem> {
-    Ok(Json(http.0.auth.accounts_page(&filter.q, &filter.cursor, page_limit(filter.limit)?).await?))
+    Ok(Json(http.0.auth.accounts.accounts_page(&filter.q, &filter.cursor, page_limit(filter.limit)?).await?))
 }
 
 pub async fn update_user(
@@ -38,7 +38,7 @@ pub async fn update_user(
             super::moderation::audit::target(name, value);
         }
     }
-    let account = http.0.auth.update_account(admin, user, update).await?;
+    let account = http.0.auth.sign_in.update_account(admin, user, update).await?;
     revocation.apply(&http, user).await?;
     Ok(Json(account))
 }
@@ -49,7 +49,7 @@ pub async fn create_password_reset(
     Params(user): Params<UserId>,
     QueryParams(revocation): QueryParams<Revocation>,
 ) -> Result<Json<PasswordResetCode>, Problem> {
-    let code = http.0.auth.create_password_reset(admin, user).await?;
+    let code = http.0.auth.sign_in.create_password_reset(admin, user).await?;
     revocation.apply(&http, user).await?;
     Ok(Json(code))
 }
@@ -64,7 +64,11 @@ pub async fn settings(State(http): State<Http>, Service(moderation): Service<Mod
 
 async fn with_configuration(http: &Http, stored: ServerSettings) -> Result<ServerSettings, Problem> {
     let auth = &http.0.auth;
-    Ok(ServerSettings { signup: Some(auth.signup_mode().await?), signup_locked: auth.locked_signup_mode().is_some(), ..stored })
+    Ok(ServerSettings {
+        signup: Some(auth.invitations.signup_mode().await?),
+        signup_locked: auth.invitations.locked_signup_mode().is_some(),
+        ..stored
+    })
 }
 
 pub async fn update_settings(
@@ -74,13 +78,13 @@ pub async fn update_settings(
     Body(update): Body<UpdateServerSettings>,
 ) -> Result<Json<ServerSettings>, Problem> {
     if update.require_two_factor == Some(true) {
-        let own = http.0.auth.account_security(who).await?;
+        let own = http.0.auth.sign_in.account_security(who).await?;
         if own.password && !own.totp {
             return Err(Problem::new(schema::ErrorCode::Forbidden, "set up two-factor authentication for your own account first"));
         }
     }
     if let Some(signup) = update.signup {
-        if http.0.auth.locked_signup_mode().is_some_and(|locked| locked != signup) {
+        if http.0.auth.invitations.locked_signup_mode().is_some_and(|locked| locked != signup) {
             return Err(Problem::new(
                 schema::ErrorCode::Forbidden,
                 "`auth.signup` sets the sign-up policy; change it in the configuration",

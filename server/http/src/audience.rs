@@ -28,7 +28,7 @@ pub async fn set_access(
 ) -> Result<Ack, Problem> {
     let access = body.access();
     let settings = body.settings();
-    if access.is_open() && !http.0.auth.is_admin_session(who).await? {
+    if access.is_open() && !http.0.auth.tokens.is_admin_session(who).await? {
         http.permit(who.user, room, Action::SetAccess).await?;
         return Err(Problem::new(ErrorCode::Forbidden, "only a server administrator or an API key can open a room to viewers"));
     }

@@ -64,10 +64,10 @@ pub(crate) async fn sign_up(State(http): State<Http>, client: ClientInfo, Body(b
     let signed_in = if body.invite.as_deref().is_some_and(is_link_code) {
         invite_accept::sign_up(http.clone(), body, origin).await?
     } else {
-        http.0.auth.sign_up(body, origin).await?
+        http.0.auth.sign_in.sign_up(body, origin).await?
     };
-    if let Err(error) = http.0.auth.check_enrolled(signed_in.identity.user).await {
-        http.0.auth.log_out(signed_in.identity).await?;
+    if let Err(error) = http.0.auth.sign_in.check_enrolled(signed_in.identity.user).await {
+        http.0.auth.tokens.log_out(signed_in.identity).await?;
         return Err(error.into());
     }
     Ok(tokens(&http, &client, signed_in, !client.is_native))
@@ -75,7 +75,7 @@ pub(crate) async fn sign_up(State(http): State<Http>, client: ClientInfo, Body(b
 
 pub async fn log_in(State(http): State<Http>, client: ClientInfo, Body(body): Body<LogIn>) -> Result<Response, Problem> {
     let LogIn { name, password, device, label, code } = body;
-    let signed_in = http.0.auth.log_in_with_code(&name, &password, code.as_deref(), client.origin(device, label)).await?;
+    let signed_in = http.0.auth.sign_in.log_in_with_code(&name, &password, code.as_deref(), client.origin(device, label)).await?;
     Ok(tokens(&http, &client, signed_in, !client.is_native))
 }
 
@@ -84,7 +84,7 @@ pub async fn refresh(State(http): State<Http>, client: ClientInfo, Body(body): B
         Some(token) => (token.as_str(), false),
         None => (client.cookie()?.ok_or(ErrorCode::Unauthenticated)?, true),
     };
-    match http.0.auth.refresh(token, client.peer.address, body.device).await {
+    match http.0.auth.tokens.refresh(token, client.peer.address, body.device).await {
         Ok(signed_in) => Ok(tokens(&http, &client, signed_in, by_cookie)),
         Err(error) => {
             // A revoked login keeps its cookie, by which the browser can learn that the user has removed it since.
@@ -100,12 +100,12 @@ pub async fn refresh(State(http): State<Http>, client: ClientInfo, Body(body): B
 
 /// Accepts the access token, or the refresh token alone, because the access token may have expired.
 pub async fn log_out(State(http): State<Http>, client: ClientInfo, Body(body): Body<Refresh>) -> Result<Response, Problem> {
-    let caller = bearer(&client.headers).map(|token| http.0.auth.check(token));
+    let caller = bearer(&client.headers).map(|token| http.0.auth.tokens.check(token));
     match (caller, body.refresh.as_deref()) {
-        (Some(Ok(identity)), _) => http.0.auth.log_out(identity).await?,
-        (_, Some(token)) => http.0.auth.log_out_by_refresh(token).await?,
+        (Some(Ok(identity)), _) => http.0.auth.tokens.log_out(identity).await?,
+        (_, Some(token)) => http.0.auth.tokens.log_out_by_refresh(token).await?,
         (caller, None) => match (client.cookie()?, caller) {
-            (Some(token), _) => http.0.auth.log_out_by_refresh(token).await?,
+            (Some(token), _) => http.0.auth.tokens.log_out_by_refresh(token).await?,
             (None, Some(Err(code))) => return Err(code.into()),
             (None, _) => return Err(ErrorCode::Unauthenticated.into()),
         },
@@ -122,7 +122,7 @@ pub async fn change_password(
     Caller(who): Caller,
     Body(body): Body<ChangePassword>,
 ) -> Result<StatusCode, Problem> {
-    http.0.auth.change_password(who, &body.old, &body.new).await?;
+    http.0.auth.sign_in.change_password(who, &body.old, &body.new).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -131,13 +131,13 @@ pub async fn reauthenticate(
     Caller(who): Caller,
     Body(proof): Body<Reauthentication>,
 ) -> Result<StatusCode, Problem> {
-    http.0.auth.renew_proof(who, &proof).await?;
+    http.0.auth.sign_in.renew_proof(who, &proof).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn reset_password(State(http): State<Http>, Body(body): Body<ResetPassword>) -> Result<Json<PasswordResetDone>, Problem> {
-    let placeholder = Box::pin(http.0.auth.account_to_claim(&body.code)).await.ok();
-    match http.0.auth.reset_password(&body.code, &body.password).await {
+    let placeholder = Box::pin(http.0.auth.sign_in.account_to_claim(&body.code)).await.ok();
+    match http.0.auth.sign_in.reset_password(&body.code, &body.password).await {
         Err(Error::NotFound) => Err(Problem::new(ErrorCode::NotFound, "this reset link is invalid, expired or used; ask for a new one")),
         done => {
             let done = done?;
@@ -151,8 +151,8 @@ pub async fn reset_password(State(http): State<Http>, Body(body): Body<ResetPass
 }
 
 pub async fn ticket(State(http): State<Http>, _: Caller, headers: HeaderMap) -> Result<Json<Ticket>, Problem> {
-    let access = http.0.auth.check_access(bearer(&headers).ok_or(ErrorCode::Unauthenticated)?).await?;
-    Ok(Json(Ticket { ticket: http.0.auth.ticket(access).await?, expires_in_s: TICKET_S }))
+    let access = http.0.auth.tokens.check_access(bearer(&headers).ok_or(ErrorCode::Unauthenticated)?).await?;
+    Ok(Json(Ticket { ticket: http.0.auth.tokens.ticket(access).await?, expires_in_s: TICKET_S }))
 }
 
 pub(super) fn tokens(http: &Http, client: &ClientInfo, signed_in: SignedIn, as_cookie: bool) -> Response {

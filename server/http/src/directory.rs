@@ -37,7 +37,7 @@ pub async fn search(http: &Http, who: Identity, workspace: Option<RoomId>, text:
         add_members(http, caller, workspace, &mut users).await?;
         return best_matches(http, text, Some(users), limit).await;
     }
-    if http.0.auth.is_admin_session(who).await? {
+    if http.0.auth.tokens.is_admin_session(who).await? {
         return best_matches(http, text, None, limit).await;
     }
     if !is_confined && unlisted(tenants, &[caller]).await?.is_empty() {
@@ -58,7 +58,7 @@ pub async fn search(http: &Http, who: Identity, workspace: Option<RoomId>, text:
 }
 
 async fn best_matches(http: &Http, text: &str, among: Option<HashSet<UserId>>, limit: usize) -> Result<Vec<User>, Problem> {
-    Ok(http.0.auth.search(UserQuery { text: text.to_owned(), among, order: UserOrder::Relevance, limit }).await?)
+    Ok(http.0.auth.accounts.search(UserQuery { text: text.to_owned(), among, order: UserOrder::Relevance, limit }).await?)
 }
 
 fn ids(users: &[User]) -> Vec<UserId> {

@@ -29,10 +29,10 @@ pub(crate) async fn preview(State(http): State<Http>, Body(body): Body<InviteCod
     Ok(Json(InvitePreview {
         workspace: link.workspace,
         workspace_name,
-        inviter: http.0.auth.profile(link.created_by).await?.display,
+        inviter: http.0.auth.accounts.profile(link.created_by).await?.display,
         role: link.role,
         expires_at: link.expires_at,
-        allows_signup: http.0.auth.link_allows_signup(&link).await?,
+        allows_signup: http.0.auth.invitations.link_allows_signup(&link).await?,
     }))
 }
 
@@ -41,10 +41,10 @@ pub async fn accept(State(http): State<Http>, Caller(who): Caller, Body(body): B
     let is_retry = link.used_by.contains(&who.user);
     if is_retry || grants_more(&http, &link, who.user).await? {
         check_restrictions(&http, &link, who.user).await?;
-        http.0.auth.use_link(&link, who.user).await.map_err(link_problem)?;
+        http.0.auth.invitations.use_link(&link, who.user).await.map_err(link_problem)?;
         if let Err(problem) = join(&http, &link, who.user).await {
             if !is_retry && !problem.code.is_temporary() {
-                http.0.auth.release_link(&link, who.user).await.map_err(link_problem)?;
+                http.0.auth.invitations.release_link(&link, who.user).await.map_err(link_problem)?;
             }
             return Err(problem);
         }
@@ -92,7 +92,7 @@ pub async fn sign_up(http: Http, request: SignUp, origin: Origin) -> Result<Sign
     // A separate task, so that a client that disconnects does not leave a use reserved.
     let task = features::task::spawn(async move {
         let (link, _) = resolve(&http, request.invite.as_deref().unwrap_or_default()).await?;
-        let signed_in = http.0.auth.sign_up_by_link(&link, request, origin).await.map_err(link_problem)?;
+        let signed_in = http.0.auth.sign_in.sign_up_by_link(&link, request, origin).await.map_err(link_problem)?;
         // The account exists, so the client needs its tokens. It completes the join by accepting the link.
         if let Err(problem) = join(&http, &link, signed_in.identity.user).await {
             tracing::warn!(workspace = %link.workspace, code = problem.code.text(), "failed to add a new user to their workspace");
@@ -107,7 +107,7 @@ pub async fn sign_up(http: Http, request: SignUp, origin: Origin) -> Result<Sign
 
 /// Returns the link, which may be used up, and the name of its workspace.
 async fn resolve(http: &Http, code: &str) -> Result<(InviteLink, String), Problem> {
-    let link = http.0.auth.link_by_code(code).await.map_err(link_problem)?;
+    let link = http.0.auth.invitations.link_by_code(code).await.map_err(link_problem)?;
     if !retain_if_authorized(http, &link).await? {
         return Err(Problem::new(ErrorCode::NotFound, INVALID));
     }

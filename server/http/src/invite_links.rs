@@ -36,8 +36,8 @@ pub async fn create(
     for channel in &request.channels {
         check_channel(&http, who.user, workspace, *channel).await?;
     }
-    let ceiling = http.0.auth.session(who).await?.ceiling;
-    let (link, code) = http.0.auth.create_link_within(ceiling, who.user, workspace, request).await?;
+    let ceiling = http.0.auth.tokens.session(who).await?.ceiling;
+    let (link, code) = http.0.auth.invitations.create_link(ceiling, who.user, workspace, request).await?;
     Ok(Json(CreatedWorkspaceInvite { code, invite: describe(&http, link).await? }))
 }
 
@@ -48,7 +48,7 @@ pub async fn list(
 ) -> Result<Json<WorkspaceInvites>, Problem> {
     require_manager(&http, who.user, workspace).await?;
     let mut invites = Vec::new();
-    for link in http.0.auth.links(workspace).await? {
+    for link in http.0.auth.invitations.links(workspace).await? {
         if !link.is_used_up() && retain_if_authorized(&http, &link).await? {
             invites.push(describe(&http, link).await?);
         }
@@ -62,8 +62,8 @@ pub async fn revoke(
     Params((workspace, id)): Params<(RoomId, InviteId)>,
 ) -> Result<StatusCode, Problem> {
     require_manager(&http, who.user, workspace).await?;
-    let link = http.0.auth.link(workspace, id).await?;
-    http.0.auth.delete_link(&link).await?;
+    let link = http.0.auth.invitations.link(workspace, id).await?;
+    http.0.auth.invitations.delete_link(&link).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -74,9 +74,9 @@ pub async fn retain_if_authorized(http: &Http, link: &InviteLink) -> Result<bool
     let role = http.0.node.role(link.workspace, link.created_by).await?;
     let context = Context { kind: Some(RoomKind::Workspace), ..Context::member(role) };
     let may_invite = decide(Principal::User, Action::Invite { role: link.role }, &Facts::of(context)).is_ok();
-    let is_valid = may_invite && http.0.auth.is_link_valid(link).await?;
+    let is_valid = may_invite && http.0.auth.invitations.is_link_valid(link).await?;
     if !is_valid {
-        http.0.auth.delete_link(link).await?;
+        http.0.auth.invitations.delete_link(link).await?;
     }
     Ok(is_valid)
 }
@@ -102,7 +102,7 @@ async fn check_channel(http: &Http, user: UserId, workspace: RoomId, channel: Ro
 
 async fn describe(http: &Http, link: InviteLink) -> Result<WorkspaceInvite, Problem> {
     // The link is for other people, wherever its creator is.
-    let allows_signup = http.0.auth.link_allows_signup(&link).await?;
+    let allows_signup = http.0.auth.invitations.link_allows_signup(&link).await?;
     let InviteLink { workspace, id, role, channels, note, created_by, created_at, expires_at, uses_max, used_by, code_hash: _ } = link;
     let uses = u32::try_from(used_by.len()).unwrap_or(uses_max);
     Ok(WorkspaceInvite { id, workspace, role, channels, note, created_by, created_at, expires_at, uses, uses_max, allows_signup })

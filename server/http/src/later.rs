@@ -35,7 +35,7 @@ pub async fn schedule(
     Params(id): Params<ScheduledId>,
     Body(body): Body<ScheduleMessage>,
 ) -> Result<Json<ScheduledMessage>, Problem> {
-    let grant = http.0.auth.item_grant(who).await?;
+    let grant = http.0.auth.tokens.item_grant(who).await?;
     Ok(Json(Box::pin(http.service::<Scheduled>()?.put_with(grant, who.user, id, body)).await?))
 }
 

@@ -58,7 +58,7 @@ pub fn budget_of((per_minute, burst): (u32, u32), scale: u32) -> Users {
 /// The user whose turn the request must wait for. An API key has none, even when it acts as a user.
 pub fn demand_of(http: &Http, request: &Request) -> Option<(UserId, Demand)> {
     let demand = Demand::of(route_of(request)?, crate::files::deadline(request).is_some())?;
-    let who = http.0.auth.check(bearer(request.headers())?).ok()?;
+    let who = http.0.auth.tokens.check(bearer(request.headers())?).ok()?;
     Some((who.user, demand))
 }
 
@@ -79,7 +79,7 @@ pub async fn enforce(State(http): State<Http>, request: Request, next: Next) -> 
     let (mut parts, body) = request.into_parts();
     if route.rate == Rate::Public {
         http.0.rates.admit(route, address_key(&parts, &http))?;
-    } else if let Some(Ok(who)) = bearer(&parts.headers).map(|token| http.0.auth.check(token)) {
+    } else if let Some(Ok(who)) = bearer(&parts.headers).map(|token| http.0.auth.tokens.check(token)) {
         // Any other credential is refused by the handler, or is an API key, whose extractor applies the key's budget.
         if route.rate == Rate::Event {
             http.admit(who.user)?
@@ -87,7 +87,7 @@ pub async fn enforce(State(http): State<Http>, request: Request, next: Next) -> 
             http.0.rates.admit(route, who.user)?
         }
         if route.sensitive {
-            Box::pin(http.0.auth.check_sensitive(who)).await?;
+            Box::pin(http.0.auth.sign_in.check_sensitive(who)).await?;
         }
         parts.extensions.insert(who);
     }

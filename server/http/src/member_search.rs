@@ -16,7 +16,7 @@ const PAGES_MAX: usize = 5;
 pub(super) async fn find(http: &Http, who: Identity, room: RoomId, text: String, limit: usize) -> Result<Vec<MemberEntry>, Problem> {
     let among = all_members(http, who.user, room).await?;
     let candidates_max = if among.is_some() { limit } else { limits::PAGE_MAX };
-    let found = http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit: candidates_max }).await?;
+    let found = http.0.auth.accounts.search(UserQuery { text, among, order: UserOrder::Relevance, limit: candidates_max }).await?;
     let mut users: Vec<UserId> = found.iter().map(|user| user.id).collect();
     // A match would reveal the name of a user whose profile the caller may not read.
     let visible = tenants::visible(http, who, &users).await?;

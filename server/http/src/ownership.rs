@@ -41,14 +41,14 @@ pub async fn assign(
     if http.view(room).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
     }
-    if http.0.node.role(room, user).await?.is_none() || auth.is_disabled(user).await? {
+    if http.0.node.role(room, user).await?.is_none() || auth.accounts.is_disabled(user).await? {
         return Err(Problem::new(ErrorCode::BadRequest, "field `user`: the new owner must be an enabled member of the workspace"));
     }
     let mut after = None;
     loop {
         let page = reader.members(room, after, MEMBERS_PAGE).await?;
         for (member, role) in &page {
-            if *role == Role::Owner && *member != user && !auth.is_disabled(*member).await? {
+            if *role == Role::Owner && *member != user && !auth.accounts.is_disabled(*member).await? {
                 return Err(Problem::new(ErrorCode::Forbidden, "this workspace has an enabled owner, who can transfer it"));
             }
         }

@@ -37,7 +37,7 @@ impl FromRequestParts<Http> for Caller {
                 "this route requires a user's access token, or `Hubbub-User` with an API key",
             ));
         }
-        Ok(Self(http.0.auth.check(token)?))
+        Ok(Self(http.0.auth.tokens.check(token)?))
     }
 }
 
@@ -53,7 +53,7 @@ impl FromRequestParts<Http> for Admin {
             return Ok(*checked);
         }
         let Caller(who) = Caller::from_request_parts(parts, http).await?;
-        if !http.0.auth.is_admin_session(who).await? {
+        if !http.0.auth.tokens.is_admin_session(who).await? {
             return Err(Problem::new(ErrorCode::Forbidden, "administrator access is required"));
         }
         Ok(Self(who.user))

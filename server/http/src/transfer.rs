@@ -28,7 +28,7 @@ pub async fn import(
     body: Body,
 ) -> Result<Response, Problem> {
     if options.owner.is_none() {
-        options.owner = http.0.auth.user(admin).await?.map(|user| user.name);
+        options.owner = http.0.auth.accounts.user(admin).await?.map(|user| user.name);
     }
     let file = receive(transfers.context(), body).await?;
     Ok(respond("application/x-ndjson", transfers.import(Input::Upload(file), options)?))
@@ -60,7 +60,7 @@ pub(super) async fn note_claim(http: &Http, username: &str, code: &str) {
 }
 
 async fn complete_claim(http: &Http, transfers: &Transfers, username: &str, code: &str) -> Result<(), axum::BoxError> {
-    let Some(user) = http.0.auth.user_named(username).await? else { return Ok(()) };
+    let Some(user) = http.0.auth.accounts.user_named(username).await? else { return Ok(()) };
     let address = AddressChange::begin(http, user.id).await?;
     transfers.complete_claim(username, code).await?;
     Ok(address.finish_if_first(http).await?)

@@ -18,16 +18,16 @@ use super::{Http, Problem, directory, tenants};
 const LIMIT_DEFAULT: usize = 20;
 
 pub async fn me(State(http): State<Http>, Caller(who): Caller) -> Result<Json<Profile>, Problem> {
-    let profile = http.0.auth.profile(who.user).await?;
+    let profile = http.0.auth.accounts.profile(who.user).await?;
     Ok(Json(with_presence(&http, who, vec![profile]).await?.remove(0)))
 }
 
 pub async fn change_me(State(http): State<Http>, Caller(who): Caller, Body(body): Body<ChangeProfile>) -> Result<Json<Profile>, Problem> {
-    let texts = http.0.auth.published_by(who.user, &body).await?;
+    let texts = http.0.auth.accounts.published_by(who.user, &body).await?;
     if !texts.is_empty() {
         profiles::permit(&http, who.user, &texts).await?;
     }
-    http.0.auth.change_profile(who.user, body).await?;
+    http.0.auth.accounts.change_profile(who.user, body).await?;
     me(State(http), Caller(who)).await
 }
 
@@ -47,7 +47,7 @@ pub async fn users(
     QueryParams(query): QueryParams<UsersQuery>,
 ) -> Result<Json<Profiles>, Problem> {
     let found = match (query.ids, query.q) {
-        (Some(ids), None) => http.0.auth.profiles(&visible_ids(&http, who, &ids).await?).await?,
+        (Some(ids), None) => http.0.auth.accounts.profiles(&visible_ids(&http, who, &ids).await?).await?,
         (None, Some(text)) if text.trim().is_empty() && query.workspace.is_none() => Vec::new(),
         (None, Some(text)) => {
             if let Some(tenants) = http.enabled::<Tenants>() {
@@ -99,8 +99,8 @@ pub(super) fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
 async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Result<Vec<Profile>, Problem> {
     let ids: Vec<UserId> = profiles.iter().map(|profile| profile.id).collect();
     let presence = http.0.node.presence_of(who.user, &ids).await?;
-    let causes = http.0.auth.disabled_causes(&ids).await?;
-    let settings = http.0.auth.current_settings(ids).await?;
+    let causes = http.0.auth.accounts.disabled_causes(&ids).await?;
+    let settings = http.0.auth.accounts.current_settings(ids).await?;
     let bots = http.enabled::<Bots>();
     let mut complete = Vec::with_capacity(profiles.len());
     for (((profile, seen), settings), cause) in profiles.into_iter().zip(presence).zip(settings).zip(causes) {

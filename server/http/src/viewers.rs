@@ -45,7 +45,7 @@ pub async fn create_attachment_token(
     Params(room): Params<RoomId>,
 ) -> Result<Json<ViewerToken>, Problem> {
     permit_reader(&http, who.user, room, Action::Read, None).await?;
-    Ok(Json(http.0.auth.issue_attachment_token(room, who.user)?))
+    Ok(Json(http.0.auth.tokens.issue_attachment_token(room, who.user)?))
 }
 
 pub async fn attachment(
@@ -66,7 +66,7 @@ pub async fn attachment(
 }
 
 async fn holder_of(http: &Http, viewers: &Viewers, room: RoomId, token: &str) -> Result<Viewer, Problem> {
-    match http.0.auth.check_attachment_token(token, room) {
+    match http.0.auth.tokens.check_attachment_token(token, room) {
         Ok(user) => Ok(Viewer { user: Some(user), has_token: false }),
         Err(ErrorCode::Unauthenticated) => {
             check_viewer_token(http, viewers, room, token).await?;
@@ -77,7 +77,7 @@ async fn holder_of(http: &Http, viewers: &Viewers, room: RoomId, token: &str) ->
 }
 
 async fn check_viewer_token(http: &Http, viewers: &Viewers, room: RoomId, token: &str) -> Result<(), Problem> {
-    let (granted, lease) = http.0.auth.read_viewer_token(token).map_err(invalid_token)?;
+    let (granted, lease) = http.0.auth.tokens.read_viewer_token(token).map_err(invalid_token)?;
     if granted != room {
         return Err(invalid_token(ErrorCode::Unauthenticated));
     }

@@ -10,7 +10,7 @@ use features::commands::Commands;
 use features::moderation::Moderation;
 use features::search::Search;
 use futures_util::FutureExt;
-use hubbub_auth::Auth;
+use hubbub_auth::Accounts;
 use schema::{RoomId, UserId};
 
 use super::context::Wiring;
@@ -19,7 +19,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 pub fn start(
     cx: &mut Wiring<'_>,
-    auth: &Auth,
+    accounts: &Arc<Accounts>,
     search: &Search,
     moderation: &Moderation,
     commands: &Commands,
@@ -42,14 +42,14 @@ pub fn start(
         Assistant::with_reasoning(cx.host.clone(), settings, model, reasoning, search.clone(), moderation.clone(), cx.ephemeral.clone());
     cx.health.note_while("assistant", assistant.health_check());
     commands.register(Arc::new(Summarize(assistant.clone())));
-    cx.tasks.spawn(ensure_account(cx.host.clone(), auth.clone(), bots.clone()).boxed());
+    cx.tasks.spawn(ensure_account(cx.host.clone(), accounts.clone(), bots.clone()).boxed());
     cx.tasks.spawn(assistant.clone().run().boxed());
     Some(assistant)
 }
 
-async fn ensure_account(host: Host, auth: Auth, bots: Bots) {
+async fn ensure_account(host: Host, accounts: Arc<Accounts>, bots: Bots) {
     loop {
-        match create_account(&host, &auth, &bots).await {
+        match create_account(&host, &accounts, &bots).await {
             Ok(true) => return,
             Ok(false) => {}
             Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot create the assistant's account; retrying"),
@@ -59,16 +59,16 @@ async fn ensure_account(host: Host, auth: Auth, bots: Bots) {
 }
 
 /// Returns whether nothing is left to do. Only one node creates the account, so that nodes do not compete for its username.
-async fn create_account(host: &Host, auth: &Auth, bots: &Bots) -> anyhow::Result<bool> {
-    if is_bot(host.records(), UserId::ASSISTANT).await? || auth.is_disabled(UserId::ASSISTANT).await? {
+async fn create_account(host: &Host, accounts: &Accounts, bots: &Bots) -> anyhow::Result<bool> {
+    if is_bot(host.records(), UserId::ASSISTANT).await? || accounts.is_disabled(UserId::ASSISTANT).await? {
         return Ok(true);
     }
     if !host.owns(RoomId::default()) {
         return Ok(false);
     }
-    let name = if auth.user_named("assistant").await?.is_some() { "assistant.bot" } else { "assistant" };
-    auth.mark_managed(UserId::ASSISTANT).await?;
-    auth.add_placeholder(UserId::ASSISTANT, name, "Assistant").await?;
+    let name = if accounts.user_named("assistant").await?.is_some() { "assistant.bot" } else { "assistant" };
+    accounts.mark_managed(UserId::ASSISTANT).await?;
+    accounts.add_placeholder(UserId::ASSISTANT, name, "Assistant").await?;
     bots.register(UserId::ASSISTANT).await?;
     Ok(true)
 }

@@ -11,7 +11,9 @@ use features::webhooks::Notices;
 use features::{Host, tenants};
 use futures_util::FutureExt;
 use hubbub_auth::issuer::OidcProviders;
-use hubbub_auth::{Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
+use hubbub_auth::{
+    Auth, Dependencies, LinkingPolicy, LoginHooks, NoticeMailer, OnNewIdentity, OnSignedOut, SignInPolicy, Tokens, notice_queue,
+};
 use hubbub_config::Config;
 use schema::UserId;
 use schema::error::RequestError;
@@ -38,16 +40,20 @@ pub async fn start(cx: &mut Wiring<'_>, parts: Parts<'_>) -> anyhow::Result<Auth
     let config = cx.config;
     let shares_attempts = !config.cluster.listen.is_empty() && config.redis.url.is_empty();
     let closing = node.clone();
-    let serving = Serving {
-        moderation: moderation.clone(),
-        shared_attempts: shares_attempts.then(|| SharedAttempts::start(cx.host.clone(), cx.ephemeral.clone())),
+    let host = cx.host.clone();
+    let login_hooks = LoginHooks {
         on_revoked: Box::new(move |user, login| closing.close_login(user, login)),
+        on_revocation_loaded: Box::new(move |user, login| host.close_local_login(user, login)),
         on_signed_out: on_signed_out(notifier.clone(), key_server.clone()),
-        on_new_identity: on_new_identity(cx.host.clone(), moderation.clone()),
     };
     let queue = notice_queue(cx.host.clone());
     let dependencies = Dependencies {
+        records,
+        ephemeral: cx.ephemeral.clone(),
+        shared_attempts: shares_attempts.then(|| SharedAttempts::start(cx.host.clone(), cx.ephemeral.clone())),
+        clock: Arc::new(actors::now_ms),
         host: cx.host.clone(),
+        moderation: Some(moderation.clone()),
         notices,
         notice_queue: has_mail(config).then(|| queue.clone()),
         policy: SignInPolicy { has_jwt_issuer: !config.jwt.all().is_empty(), sso: providers.list().into_iter().next() },
@@ -57,17 +63,18 @@ pub async fn start(cx: &mut Wiring<'_>, parts: Parts<'_>) -> anyhow::Result<Auth
             claiming: config.auth.claiming_issuers.clone(),
             default_issuer: config.jwt.issuer.clone(),
         },
-        serving: Some(serving),
+        login_hooks,
+        on_new_identity: on_new_identity(cx.host.clone(), moderation.clone()),
     };
-    let auth = Auth::start(records, cx.ephemeral.clone(), config.auth.settings(), dependencies).await?;
-    data::until_writable(|| replace_inherited_keys(&auth)).await?;
-    let refusing = auth.clone();
+    let auth = open(config, dependencies).await?;
+    data::until_writable(|| replace_inherited_keys(&auth.tokens)).await?;
+    let refusing = auth.tokens.clone();
     node.on_revoked(move |login| refusing.apply_remote_revocation(login));
     // A node must start on a full disk too.
-    if let Err(error) = auth.store_signup_policy().boxed().await {
+    if let Err(error) = auth.invitations.store_signup_policy().boxed().await {
         tracing::warn!(%error, "cannot store the sign-up policy; the next start tries again");
     }
-    cx.tasks.spawn(features::jobs::run(queue, NoticeMailer { auth: auth.clone(), notifier: notifier.clone() }).boxed());
+    cx.tasks.spawn(features::jobs::run(queue, NoticeMailer { accounts: auth.accounts.clone(), notifier: notifier.clone() }).boxed());
     Ok(auth)
 }
 
@@ -78,26 +85,27 @@ pub async fn offline(config: &Config, host: Host, records: Arc<dyn Records>) -> 
         tracing::warn!(%error, "cannot load webhooks; they will not receive this command's account changes");
     }
     let dependencies = Dependencies {
-        notices: Notices::new(registry),
         notice_queue: has_mail(config).then(|| notice_queue(host.clone())),
-        host,
-        policy: SignInPolicy::default(),
         linking: LinkingPolicy {
             providers: provider_issuers(config),
             default_issuer: config.jwt.issuer.clone(),
             ..LinkingPolicy::default()
         },
-        serving: None,
+        ..Dependencies::without_clients(records, host, Notices::new(registry))
     };
-    let ephemeral = Arc::new(store::ephemeral::Memory::default());
-    let auth = Auth::start(records, ephemeral, config.auth.settings(), dependencies).await?;
-    replace_inherited_keys(&auth).await?;
+    let auth = open(config, dependencies).await?;
+    replace_inherited_keys(&auth.tokens).await?;
     Ok(auth)
 }
 
+async fn open(config: &Config, dependencies: Dependencies) -> Result<Auth, hubbub_auth::Error> {
+    hubbub_auth::store_initial_settings(&*dependencies.records, actors::now_ms()).await?;
+    Auth::start(config.auth.settings(), dependencies).await
+}
+
 /// Unwraps a store's error, so that the caller can recognise a full disk.
-async fn replace_inherited_keys(auth: &Auth) -> anyhow::Result<()> {
-    let replaced = auth.replace_inherited_keys().boxed().await.map_err(|error| match error {
+async fn replace_inherited_keys(tokens: &Tokens) -> anyhow::Result<()> {
+    let replaced = tokens.replace_inherited_keys().boxed().await.map_err(|error| match error {
         hubbub_auth::Error::Store(error) => anyhow::Error::from(error),
         error => error.into(),
     });

@@ -6,7 +6,7 @@ use features::Host;
 use features::moderation::Moderation;
 use features::personal::{BoxFuture, PersonalData};
 use hubbub_auth::issuer::{JwtIssuers, OidcProviders};
-use hubbub_auth::{Auth, LinkData};
+use hubbub_auth::{Accounts, Auth, LinkData, SignIn};
 use schema::UserId;
 use serde_json::{Value, json};
 
@@ -26,12 +26,18 @@ pub fn start(cx: &Wiring<'_>) -> anyhow::Result<(Arc<OidcProviders>, Arc<JwtIssu
 }
 
 pub fn register_data(cx: &mut Wiring<'_>, auth: &Auth, moderation: &Moderation) {
-    cx.personal_data.push(Arc::new(SignInData { auth: auth.clone(), host: cx.host.clone(), moderation: moderation.clone() }));
-    cx.room_data.push(Arc::new(LinkData(auth.clone())));
+    cx.personal_data.push(Arc::new(SignInData {
+        accounts: auth.accounts.clone(),
+        sign_in: auth.sign_in.clone(),
+        host: cx.host.clone(),
+        moderation: moderation.clone(),
+    }));
+    cx.room_data.push(Arc::new(LinkData(auth.invitations.clone())));
 }
 
 struct SignInData {
-    auth: Auth,
+    accounts: Arc<Accounts>,
+    sign_in: Arc<SignIn>,
     host: Host,
     moderation: Moderation,
 }
@@ -43,24 +49,24 @@ impl PersonalData for SignInData {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
         Box::pin(async move {
-            let identities = self.auth.identities(user).await?;
-            let totp = self.auth.has_totp(user).await?;
-            let changes = self.auth.recovery(user).await?.changes;
+            let identities = self.accounts.identities(user).await?;
+            let totp = self.accounts.has_totp(user).await?;
+            let changes = self.sign_in.recovery(user).await?.changes;
             Ok(json!({ "identities": identities, "totp": totp, "changes": changes }))
         })
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
-            let identities = self.auth.identities(user).await?;
+            let identities = self.accounts.identities(user).await?;
             let rooms = if identities.is_empty() { Vec::new() } else { features::privacy::rooms_ever_joined(&self.host, user).await? };
             self.moderation.hold_sanctions(user, &identities, &rooms).await?;
             for identity in &identities {
-                self.auth.unlink_identity(user, identity).await?;
+                self.sign_in.unlink_identity(user, identity).await?;
             }
-            self.auth.mark_managed(user).await?;
-            self.auth.remove_totp(user).await?;
-            Ok(self.auth.erase_recovery(user).await?)
+            self.accounts.mark_managed(user).await?;
+            self.sign_in.remove_totp(user).await?;
+            Ok(self.sign_in.erase_recovery(user).await?)
         })
     }
 }

@@ -14,7 +14,7 @@ use features::streams::{self, Streams};
 use features::webhooks::{BeforeSend, Notices, Webhooks};
 use futures_util::FutureExt;
 use hubbub_admin::canary::{is_canary, is_canary_room};
-use hubbub_auth::Auth;
+use hubbub_auth::Tokens;
 use hubbub_http::ServerApi;
 
 use super::context::Wiring;
@@ -73,9 +73,9 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
 }
 
 /// Refuses the tokens that a revoked API key issued, and closes their connections.
-pub fn enforce_key_revocations(cx: &mut Wiring<'_>, keys: &ApiKeys, auth: Auth, queues: Vec<WorkerQueue>) {
+pub fn enforce_key_revocations(cx: &mut Wiring<'_>, keys: &ApiKeys, tokens: Arc<Tokens>, queues: Vec<WorkerQueue>) {
     let on_revoked = move |key| {
-        auth.apply_key_revocation(key);
+        tokens.apply_key_revocation(key);
         queues.iter().for_each(|queue| queue.push(WorkerCommand::RevokeKey(key)));
     };
     cx.tasks.spawn(keys.clone().watch_revocations(on_revoked).boxed());

@@ -74,11 +74,11 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<(Services,
         key_server: &key_server,
     };
     let auth = Box::pin(auth::start(cx, parts)).await?;
-    integration::enforce_key_revocations(cx, &server_api.keys, auth.clone(), queues);
+    integration::enforce_key_revocations(cx, &server_api.keys, auth.tokens.clone(), queues);
     identity::register_data(cx, &auth, &moderation);
-    let assistant = assistant::start(cx, &auth, &search, &moderation, &commands, &bots);
-    let transfers = transfer::start(cx, auth.clone(), &files, &notifier)?;
-    let offboarding = offboarding::start(cx, auth.clone(), &moderation, &server_api.keys);
+    let assistant = assistant::start(cx, &auth.accounts, &search, &moderation, &commands, &bots);
+    let transfers = transfer::start(cx, &auth, &files, &notifier)?;
+    let offboarding = offboarding::start(cx, auth.tokens.clone(), &moderation, &server_api.keys);
     let (viewers, reaction_relay) = viewers::start(cx, &moderation, &server_api.keys, &files);
     let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &auth, &files, records)).await?;
     let services = Services {

@@ -37,11 +37,11 @@ pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files, records: Arc
     let keeper = LedgerKeeper::of_node(records, cx.config);
     cx.tasks.spawn(keeper.follow(host.subscribe(Ledger::TOPIC)).boxed());
 
-    let accounts = Arc::new(ProfileData(auth.clone()));
+    let accounts = Arc::new(ProfileData { accounts: auth.accounts.clone(), sign_in: auth.sign_in.clone() });
     let mut personal_data = cx.personal_data.clone();
     personal_data.push(Arc::new(Contributions { host: host.clone(), room_data: cx.room_data.clone() }));
     personal_data.push(accounts.clone());
-    personal_data.push(Arc::new(DeviceData(auth.clone())));
+    personal_data.push(Arc::new(DeviceData(auth.tokens.clone())));
     let exports = Exports::new(host.clone(), files.clone(), personal_data.clone(), data_dir);
     let retention = Retention::new(host.clone());
     let erasures = Erasures::new(host.clone());

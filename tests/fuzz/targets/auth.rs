@@ -40,7 +40,7 @@ thread_local! {
 /// The seeds come from a different `Auth` than the one under test, so they are well-formed but invalid.
 fn seeds() -> Vec<Vec<u8>> {
     let fixture = SignedInUser::build();
-    let ticket = fixture.runtime.block_on(fixture.auth.ticket(access_of(fixture.signed_in.identity))).expect("a ticket");
+    let ticket = fixture.runtime.block_on(fixture.auth.tokens.ticket(access_of(fixture.signed_in.identity))).expect("a ticket");
     let none = format!("eyJhbGciOiJub25lIiwidHlwIjoiYXQrand0In0.{}.", fixture.signed_in.access.split('.').nth(1).unwrap_or_default());
     [fixture.signed_in.access.clone(), fixture.signed_in.refresh.clone(), ticket, none].map(String::into_bytes).to_vec()
 }
@@ -49,9 +49,10 @@ fn feed(input: &[u8]) {
     let Ok(text) = std::str::from_utf8(input) else { return };
     FIXTURE.with(|fixture| {
         let fixture = fixture.get_or_init(SignedInUser::build);
-        assert!(fixture.auth.check(text).is_err(), "accepted a token that was never issued");
-        assert!(fixture.runtime.block_on(fixture.auth.check_ticket(text)).is_err(), "accepted a ticket that was never issued");
-        let refreshed = fixture.runtime.block_on(fixture.auth.refresh(text, IpAddr::V4(Ipv4Addr::LOCALHOST), Some(DeviceId::default())));
+        assert!(fixture.auth.tokens.check(text).is_err(), "accepted a token that was never issued");
+        assert!(fixture.runtime.block_on(fixture.auth.tokens.check_ticket(text)).is_err(), "accepted a ticket that was never issued");
+        let refreshed =
+            fixture.runtime.block_on(fixture.auth.tokens.refresh(text, IpAddr::V4(Ipv4Addr::LOCALHOST), Some(DeviceId::default())));
         match refreshed {
             Ok(_) => panic!("accepted a refresh token that was never issued"),
             Err(error) => assert_readable(&error.to_string()),
@@ -62,7 +63,7 @@ fn feed(input: &[u8]) {
         altered[at] ^= flip;
         let altered = String::from_utf8_lossy(&altered);
         assert!(
-            fixture.auth.check(&altered).is_err() || same_bytes(&altered, &fixture.signed_in.access),
+            fixture.auth.tokens.check(&altered).is_err() || same_bytes(&altered, &fixture.signed_in.access),
             "accepted a token altered at {at}"
         );
     });

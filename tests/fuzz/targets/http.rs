@@ -143,7 +143,7 @@ impl SignedInApi {
             config.trusted_proxies.networks.push(IpAddr::V4(Ipv4Addr::LOCALHOST).into());
             let open = hubbub_auth::Config { signup: hubbub_auth::SignUpPolicy::Open, ..Default::default() };
             let TestRouter { auth, router, .. } = TestRouter::start(open, config, DirectoryScope::All).await;
-            (router, auth.sign_up(sign_up_request("ada"), origin()).await.expect("the user signs up").access)
+            (router, auth.sign_in.sign_up(sign_up_request("ada"), origin()).await.expect("the user signs up").access)
         });
         Self { runtime, router, bearer: HeaderValue::from_str(&format!("Bearer {access}")).expect("a token is a header") }
     }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use ::cluster::{Member, Status};
 use anyhow::Context;
 use features::retention::Retention;
-use hubbub_auth::{Auth, Identity};
+use hubbub_auth::{Identity, Tokens};
 use hubbub_edge::IoWorkers;
 use schema::client::{Create, Hello, Post, Signal};
 use schema::id::is_canary_id;
@@ -31,7 +31,7 @@ const RECONNECT_INTERVAL: Duration = Duration::from_secs(5);
 const KIND: &str = "canary";
 
 pub struct Canary {
-    pub auth: Auth,
+    pub tokens: Arc<Tokens>,
     pub workers: Weak<IoWorkers>,
     pub member: Arc<Member>,
     pub retention: Retention,
@@ -80,7 +80,7 @@ impl Canary {
         let workers = self.workers.upgrade().context("the node is stopping")?;
         let mut connection = Connection::open(&workers).await?;
         let identity = Identity { user, login: LoginId(Uuid::now_v7()), device: DeviceId(Uuid::now_v7()) };
-        let hello = Hello { token: Some(self.auth.internal_token(identity)?), ticket: None, device: identity.device, resume: Vec::new() };
+        let hello = Hello { token: Some(self.tokens.internal_token(identity)?), ticket: None, device: identity.device, resume: Vec::new() };
         connection.send(&ClientEvent::Hello(hello)).await?;
         Ok(connection)
     }

@@ -29,7 +29,7 @@ pub async fn create(
 ) -> Result<Json<KeyBackup>, Problem> {
     let replaces = keys.backup(who.user).await?.is_some();
     if replaces {
-        http.0.auth.confirm_destruction(who, &body.proof.clone().unwrap_or_default()).await?;
+        http.0.auth.sign_in.confirm_destruction(who, &body.proof.clone().unwrap_or_default()).await?;
     }
     Ok(Json(keys.create_backup(who.user, body, replaces).await?))
 }
@@ -40,7 +40,7 @@ pub async fn delete(
     Service(keys): Service<KeyServer>,
     Body(proof): Body<Reauthentication>,
 ) -> Result<StatusCode, Problem> {
-    http.0.auth.confirm_destruction(who, &proof).await?;
+    http.0.auth.sign_in.confirm_destruction(who, &proof).await?;
     keys.delete_backup(who.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -51,7 +51,7 @@ pub async fn put_identity(
     Body(body): Body<PutKeyIdentity>,
 ) -> Result<StatusCode, Problem> {
     if body.replace {
-        http.0.auth.confirm_destruction(who, &body.proof.clone().unwrap_or_default()).await?;
+        http.0.auth.sign_in.confirm_destruction(who, &body.proof.clone().unwrap_or_default()).await?;
     }
     keys.put_identity(who.user, body).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -19,7 +19,7 @@ pub async fn create(
     client: ClientInfo,
     Body(proof): Body<Reauthentication>,
 ) -> Result<Json<DeviceToken>, Problem> {
-    let security = http.0.auth.account_security(who).await?;
+    let security = http.0.auth.sign_in.account_security(who).await?;
     let providers = http.enabled::<Arc<OidcProviders>>();
     let has_sso =
         providers.is_some_and(|providers| security.identities.iter().any(|identity| providers.named(Some(&identity.issuer)).is_ok()));
@@ -27,11 +27,14 @@ pub async fn create(
     if !security.password && !has_sso {
         return Err(Problem::new(ErrorCode::Forbidden, "this account has no password or single sign-on; sync with an access token"));
     }
-    http.0.auth.require_ceiling(who, Ceiling::Full).await?;
-    http.0.auth.reauthenticate(who, &proof).await?;
+    http.0.auth.tokens.require_ceiling(who, Ceiling::Full).await?;
+    http.0.auth.sign_in.reauthenticate(who, &proof).await?;
     let auth = &http.0.auth;
     let origin = client.origin(DeviceId::default(), "File sync".to_owned());
-    let signed_in =
-        if security.password { auth.start_login(who.user, origin).await? } else { auth.start_provider_login(who.user, origin).await? };
+    let signed_in = if security.password {
+        auth.tokens.start_login(who.user, origin).await?
+    } else {
+        auth.tokens.start_provider_login(who.user, origin).await?
+    };
     Ok(Json(DeviceToken { refresh: signed_in.refresh }))
 }

@@ -40,7 +40,7 @@ pub async fn serve(
     let content = files.resolve(file, variant, link.expires, &link.signature).await?;
     let is_export = is_archive(file.0);
     if is_export {
-        Box::pin(http.0.auth.check_export_link(file)).await?;
+        Box::pin(http.0.auth.sign_in.check_export_link(file)).await?;
     }
     let max_age = link.expires.saturating_sub(features::now_ms() / 1000);
     // A cached export would outlast its suspension.

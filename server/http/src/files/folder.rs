@@ -38,7 +38,7 @@ pub struct PurgeQuery {
 
 /// Members who may post in a room may change its folder.
 pub(super) async fn admit_write(http: &Http, user: UserId, room: RoomId) -> Result<(), Problem> {
-    http.0.auth.spend_on_node(WRITES_PER_USER, user.as_bytes()).await?;
+    http.0.auth.limiter.count_on_node(WRITES_PER_USER, user.as_bytes()).await?;
     http.permit(user, room, Action::WriteFolder).await
 }
 

@@ -20,7 +20,7 @@ use crate::transfer::note_claim;
 use crate::{Http, Problem};
 
 pub async fn preview(State(http): State<Http>, Body(body): Body<PreviewClaim>) -> Result<Json<ClaimPreview>, Problem> {
-    let user = Box::pin(http.0.auth.account_to_claim(&body.code)).await.map_err(explain)?;
+    let user = Box::pin(http.0.auth.sign_in.account_to_claim(&body.code)).await.map_err(explain)?;
     Ok(Json(ClaimPreview { name: user.name, display: user.display }))
 }
 
@@ -47,7 +47,7 @@ pub async fn claim(State(http): State<Http>, client: ClientInfo, Body(body): Bod
 }
 
 async fn with_code(http: &Http, code: &str, authenticated: &AuthenticatedUser) -> Result<UserId, Problem> {
-    let user = http.0.auth.claim_with_code(code, &identity_of(authenticated)).await.map_err(explain)?;
+    let user = http.0.auth.sign_in.claim_with_code(code, &identity_of(authenticated)).await.map_err(explain)?;
     audit(http, user.id, "link", Some(authenticated)).await;
     Box::pin(store_address(http, &user, code, authenticated)).await?;
     Ok(user.id)
@@ -56,7 +56,7 @@ async fn with_code(http: &Http, code: &str, authenticated: &AuthenticatedUser) -
 /// For the first sign-in of an identity at the provider with this issuer.
 pub(super) async fn with_address(http: &Http, provider: &str, authenticated: &AuthenticatedUser) -> Result<Option<UserId>, Problem> {
     let Some(address) = authenticated.claiming_email() else { return Ok(None) };
-    let Some(user) = http.0.auth.claim_with_address(provider, address, &identity_of(authenticated)).await? else { return Ok(None) };
+    let Some(user) = http.0.auth.sign_in.claim_with_address(provider, address, &identity_of(authenticated)).await? else { return Ok(None) };
     audit(http, user.id, "address", Some(authenticated)).await;
     Box::pin(store_address(http, &user, "", authenticated)).await?;
     Ok(Some(user.id))

@@ -25,21 +25,21 @@ pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): 
     let user = super::upsert(&http, &authenticated).await?;
     // A disabled account may be in the middle of its erasure, so it must not join. It gets no token either.
     if workspace.is_some()
-        && !http.0.auth.is_disabled(user.id).await?
+        && !http.0.auth.accounts.is_disabled(user.id).await?
         && !tenants::place(&http, workspace, user.id, authenticated.workspace_member()).await?
     {
         return Err(RequestError::from(Denial::Sanctioned(SanctionKind::Ban)).into());
     }
     let origin = client.origin(body.device.unwrap_or_default(), body.label);
     let device = origin.device;
-    let tokens = http.0.auth.issue_access_for_jwt(user.id, origin, authenticated.expires_at_s()).await?;
+    let tokens = http.0.auth.tokens.issue_access_for_jwt(user.id, origin, authenticated.expires_at_s()).await?;
     super::recheck(&http, Identity { user: user.id, login: tokens.login, device }, &authenticated).await?;
-    http.0.auth.keep_pushes(&tokens, authenticated.push_days()).await?;
+    http.0.auth.tokens.keep_pushes(&tokens, authenticated.push_days()).await?;
     Ok(Json(tokens))
 }
 
 /// A new key signs at once, so intermediaries must not cache the set.
 pub async fn public_keys(State(http): State<Http>) -> Result<Response, Problem> {
-    let keys = http.0.auth.public_keys().await?;
+    let keys = http.0.auth.tokens.public_keys().await?;
     Ok(([(header::CACHE_CONTROL, "no-cache")], Json(keys)).into_response())
 }

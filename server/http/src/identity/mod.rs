@@ -21,11 +21,11 @@ use super::request::Caller;
 use super::{Http, Problem};
 
 pub async fn security(State(http): State<Http>, Caller(who): Caller) -> Result<Json<AccountSecurity>, Problem> {
-    Ok(Json(http.0.auth.account_security(who).await?))
+    Ok(Json(http.0.auth.sign_in.account_security(who).await?))
 }
 
 async fn upsert(http: &Http, authenticated: &AuthenticatedUser) -> Result<User, Problem> {
-    let (user, is_new) = http.0.auth.upsert_external_with(&authenticated.user, &authenticated.for_new_account()).await?;
+    let (user, is_new) = http.0.auth.sign_in.upsert_for_sign_in(&authenticated.user, &authenticated.for_new_account()).await?;
     if is_new {
         keep_email(http, user.id, authenticated).await;
     }
@@ -38,9 +38,9 @@ fn identity_of(authenticated: &AuthenticatedUser) -> LinkedIdentity {
 
 /// Repeats the check after the session was opened, because a concurrent reset may have missed that session.
 async fn recheck(http: &Http, session: Identity, authenticated: &AuthenticatedUser) -> Result<(), Problem> {
-    let checked = http.0.auth.check_can_sign_in(session.user, &identity_of(authenticated)).await;
+    let checked = http.0.auth.sign_in.check_can_sign_in(session.user, &identity_of(authenticated)).await;
     if checked.is_err() {
-        http.0.auth.cancel_login(session).await?;
+        http.0.auth.tokens.cancel_login(session).await?;
     }
     Ok(checked?)
 }

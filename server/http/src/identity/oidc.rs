@@ -26,14 +26,14 @@ pub struct Choice {
 }
 
 fn providers(http: &Http) -> Result<Arc<OidcProviders>, Problem> {
-    if http.0.auth.sso().is_none() {
+    if http.0.auth.sign_in.sso().is_none() {
         return Err(Problem::new(ErrorCode::Forbidden, "single sign-on is not configured; set `oidc.issuer`"));
     }
     http.service()
 }
 
 pub async fn list(State(http): State<Http>) -> Result<Json<SignInProviders>, Problem> {
-    Ok(Json(SignInProviders { providers: if http.0.auth.sso().is_some() { providers(&http)?.list() } else { Vec::new() } }))
+    Ok(Json(SignInProviders { providers: if http.0.auth.sign_in.sso().is_some() { providers(&http)?.list() } else { Vec::new() } }))
 }
 
 pub async fn start(
@@ -50,10 +50,10 @@ pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Bo
     let origin = client.origin(body.device, body.label);
     let provider = providers.of(&body.grant)?;
     let authenticated = identify(&http, &body.grant, origin.address).await?;
-    let known = auth.external_user(&authenticated.user.issuer, &authenticated.user.subject).await?;
+    let known = auth.sign_in.external_user(&authenticated.user.issuer, &authenticated.user.subject).await?;
     let user = match known {
         Some(user) => {
-            auth.check_can_sign_in(user.id, &super::identity_of(&authenticated)).await?;
+            auth.sign_in.check_can_sign_in(user.id, &super::identity_of(&authenticated)).await?;
             user.id
         }
         None => match Box::pin(super::claim::with_address(&http, &provider.describe().issuer, &authenticated)).await? {
@@ -68,7 +68,7 @@ pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Bo
 pub(super) async fn identify(http: &Http, grant: &OidcGrant, client: IpAddr) -> Result<AuthenticatedUser, Problem> {
     let providers = providers(http)?;
     let provider = providers.of(grant)?;
-    Ok(http.0.auth.limit_failures(client, Box::pin(provider.identify(grant, None))).await?)
+    Ok(http.0.auth.sign_in.limit_failures(client, Box::pin(provider.identify(grant, None))).await?)
 }
 
 pub(super) async fn sign_in(
@@ -78,7 +78,7 @@ pub(super) async fn sign_in(
     user: UserId,
     authenticated: &AuthenticatedUser,
 ) -> Result<Response, Problem> {
-    let signed_in = http.0.auth.start_provider_login(user, origin).await?;
+    let signed_in = http.0.auth.tokens.start_provider_login(user, origin).await?;
     super::recheck(http, signed_in.identity, authenticated).await?;
     Ok(tokens(http, client, signed_in, !client.is_native))
 }
@@ -90,17 +90,17 @@ pub async fn start_link(
     Body(body): Body<StartOidcLink>,
 ) -> Result<Json<OidcFlow>, Problem> {
     let flow = providers(&http)?.named(choice.issuer.as_deref())?.start(&body.redirect_uri, true, Some(who.login)).await?;
-    http.0.auth.require_ceiling(who, Ceiling::Full).await?;
-    http.0.auth.check_can_link(who.user).await?;
-    http.0.auth.reauthenticate(who, &body.proof).await?;
+    http.0.auth.tokens.require_ceiling(who, Ceiling::Full).await?;
+    http.0.auth.sign_in.check_can_link(who.user).await?;
+    http.0.auth.sign_in.reauthenticate(who, &body.proof).await?;
     Ok(Json(flow))
 }
 
 pub async fn finish_link(State(http): State<Http>, Caller(who): Caller, Body(grant): Body<OidcGrant>) -> Result<StatusCode, Problem> {
     let authenticated = Box::pin(providers(&http)?.of(&grant)?.identify(&grant, Some(who.login))).await?;
     let address = AddressChange::begin(&http, who.user).await?;
-    let session = http.0.auth.item_grant(who).await?;
-    Box::pin(http.0.auth.link_identity_with(session, who.user, &super::identity_of(&authenticated))).await?;
+    let session = http.0.auth.tokens.item_grant(who).await?;
+    Box::pin(http.0.auth.sign_in.link_identity(session, who.user, &super::identity_of(&authenticated))).await?;
     super::keep_email(&http, who.user, &authenticated).await;
     address.finish_if_first(&http).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -114,19 +114,19 @@ pub async fn unlink(
 ) -> Result<StatusCode, Problem> {
     let providers = providers(&http)?;
     let provider = providers.named(choice.issuer.as_deref())?;
-    let mut security = http.0.auth.account_security(who).await?;
+    let mut security = http.0.auth.sign_in.account_security(who).await?;
     let is_other = |identity: &LinkedIdentity| !provider.is_issuer(&identity.issuer) && providers.named(Some(&identity.issuer)).is_ok();
-    let states = http.0.auth.identity_states(who.user).await?;
+    let states = http.0.auth.sign_in.identity_states(who.user).await?;
     if !security.password && !states.iter().any(|state| state.can_sign_in && is_other(&state.identity)) {
         return Err(Problem::from(Reason::OnlySignInMethod));
     }
     if !security.password {
-        http.0.auth.require_ceiling(who, Ceiling::Full).await?;
+        http.0.auth.tokens.require_ceiling(who, Ceiling::Full).await?;
     }
-    http.0.auth.reauthenticate(who, &proof).await?;
+    http.0.auth.sign_in.reauthenticate(who, &proof).await?;
     security.identities.retain(|identity| provider.is_issuer(&identity.issuer));
     for identity in &security.identities {
-        http.0.auth.unlink_identity(who.user, identity).await?;
+        http.0.auth.sign_in.unlink_identity(who.user, identity).await?;
     }
     Ok(StatusCode::NO_CONTENT)
 }

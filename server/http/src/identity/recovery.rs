@@ -61,10 +61,10 @@ impl Item {
 /// Each item, and whether it is suspended.
 async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> {
     let auth = &http.0.auth;
-    let identities = auth.identity_states(user).await?;
-    let recovery = auth.recovery(user).await?;
+    let identities = auth.sign_in.identity_states(user).await?;
+    let recovery = auth.sign_in.recovery(user).await?;
     let mut items: Vec<_> = identities.into_iter().map(|state| (Item::Identity(state.identity), state.is_suspended)).collect();
-    if let Some(address) = auth.verified_address(user).await? {
+    if let Some(address) = auth.sign_in.verified_address(user).await? {
         items.push((Item::Email(address), recovery.suspends(recovery.email)));
     }
     let scheduled = stored_messages(http, user).await?;
@@ -87,7 +87,7 @@ async fn stored_messages(http: &Http, user: UserId) -> Result<ScheduledRow, Prob
 
 /// The user's scheduled messages that are suspended.
 pub(crate) async fn suspended_messages(http: &Http, user: UserId) -> Result<Vec<ScheduledId>, Problem> {
-    let recovery = http.0.auth.recovery(user).await?;
+    let recovery = http.0.auth.sign_in.recovery(user).await?;
     if recovery.epoch == 0 {
         return Ok(Vec::new());
     }
@@ -107,19 +107,19 @@ async fn overview(http: &Http, user: UserId, with_keys: bool) -> Result<AccountC
     let items = Box::pin(items(http, user)).await?;
     Ok(AccountCredentials {
         credentials: items.iter().map(|(item, is_suspended)| item.describe(user, *is_suspended)).collect(),
-        api_keys: if with_keys { auth.api_keys_of(user, &api.keys).await? } else { Vec::new() },
-        changes: auth.recovery(user).await?.changes,
-        can_link: auth.can_link(user).await?,
+        api_keys: if with_keys { auth.sign_in.api_keys_of(user, &api.keys).await? } else { Vec::new() },
+        changes: auth.sign_in.recovery(user).await?.changes,
+        can_link: auth.sign_in.can_link(user).await?,
     })
 }
 
 pub async fn list_own(State(http): State<Http>, Caller(who): Caller) -> Result<Json<AccountCredentials>, Problem> {
-    let is_admin = http.0.auth.is_admin_session(who).await?;
+    let is_admin = http.0.auth.tokens.is_admin_session(who).await?;
     Ok(Json(overview(&http, who.user, is_admin).await?))
 }
 
 pub async fn list_for_user(State(http): State<Http>, Params(user): Params<UserId>) -> Result<Json<AccountCredentials>, Problem> {
-    http.0.auth.user(user).await?.ok_or(ErrorCode::NotFound)?;
+    http.0.auth.accounts.user(user).await?.ok_or(ErrorCode::NotFound)?;
     let mut overview = overview(&http, user, true).await?;
     for message in overview.credentials.iter_mut().filter(|credential| credential.kind == CredentialKind::ScheduledMessage) {
         message.label.clear();
@@ -133,11 +133,11 @@ pub async fn confirm_own(
     Params(id): Params<String>,
     Body(proof): Body<Reauthentication>,
 ) -> Result<StatusCode, Problem> {
-    let grant = http.0.auth.item_grant(who).await?;
+    let grant = http.0.auth.tokens.item_grant(who).await?;
     let (item, true) = find(&http, who.user, &id).await? else { return Ok(StatusCode::NO_CONTENT) };
     if item.gives_access() {
-        http.0.auth.require_ceiling(who, Ceiling::Full).await?;
-        http.0.auth.reauthenticate(who, &proof).await?;
+        http.0.auth.tokens.require_ceiling(who, Ceiling::Full).await?;
+        http.0.auth.sign_in.reauthenticate(who, &proof).await?;
     }
     Box::pin(confirm(&http, who.user, item, grant)).await
 }
@@ -152,7 +152,7 @@ pub async fn confirm_for_user(
     if admin == user {
         return Err(Problem::new(ErrorCode::Forbidden, "use `POST /v1/me/credentials/{credential}/confirm` for your own account"));
     }
-    let grant = code_grant(Some(auth.basis(user).await?), Issuer::Admin(auth.basis(admin).await?));
+    let grant = code_grant(Some(auth.accounts.basis(user).await?), Issuer::Admin(auth.accounts.basis(admin).await?));
     match find(&http, user, &id).await? {
         (_, false) => Ok(StatusCode::NO_CONTENT),
         (item @ Item::Identity(_), true) => Box::pin(confirm(&http, user, item, grant)).await,
@@ -164,9 +164,9 @@ async fn confirm(http: &Http, user: UserId, item: Item, grant: Grant) -> Result<
     let auth = &http.0.auth;
     let gives_access = item.gives_access();
     match item {
-        Item::Identity(identity) => auth.grant_identity(user, &identity, grant).await?,
-        Item::Email(_) => auth.grant_email(user, grant).await?,
-        Item::Export { .. } => auth.grant_export(user, grant).await?,
+        Item::Identity(identity) => auth.sign_in.grant_identity(user, &identity, grant).await?,
+        Item::Email(_) => auth.sign_in.grant_email(user, grant).await?,
+        Item::Export { .. } => auth.sign_in.grant_export(user, grant).await?,
         Item::Message(message) => {
             let ScheduledMessage { id, room, at, text, reply, attachments, thread, custom, .. } = *message;
             let request = ScheduleMessage { room, at, text, reply, attachments, thread, custom };
@@ -174,7 +174,7 @@ async fn confirm(http: &Http, user: UserId, item: Item, grant: Grant) -> Result<
         }
     }
     if gives_access {
-        auth.notify_change(user, CredentialChangeKind::CredentialConfirmed, None).await;
+        auth.sign_in.notify_change(user, CredentialChangeKind::CredentialConfirmed, None).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -187,14 +187,14 @@ pub async fn remove_own(State(http): State<Http>, Caller(who): Caller, Params(id
         return Err(Problem::new(ErrorCode::Forbidden, "only a suspended credential can be removed this way"));
     };
     if item.gives_access() {
-        auth.require_ceiling(who, Ceiling::Full).await?;
+        auth.tokens.require_ceiling(who, Ceiling::Full).await?;
     }
     match item {
-        Item::Identity(identity) => Box::pin(auth.unlink_identity(user, &identity)).await?,
+        Item::Identity(identity) => Box::pin(auth.sign_in.unlink_identity(user, &identity)).await?,
         Item::Email(_) => Box::pin(remove_email(&http, &*http.service::<Arc<Notifier>>()?, user)).await?,
         Item::Message(message) => Box::pin(http.service::<Scheduled>()?.cancel(user, message.id)).await?,
         Item::Export { .. } => {
-            if let Some(archive) = auth.export_archive(user).await? {
+            if let Some(archive) = auth.sign_in.export_archive(user).await? {
                 Box::pin(http.service::<Files>()?.remove(archive)).await?;
             }
         }
@@ -203,10 +203,10 @@ pub async fn remove_own(State(http): State<Http>, Caller(who): Caller, Params(id
 }
 
 pub(crate) async fn remove_email(http: &Http, notifier: &Notifier, user: UserId) -> Result<(), Problem> {
-    let former = http.0.auth.verified_address(user).await?;
+    let former = http.0.auth.sign_in.verified_address(user).await?;
     notifier.remove_email(user).await?;
     if former.is_some() {
-        http.0.auth.notify_change(user, CredentialChangeKind::EmailRemoved, former).await;
+        http.0.auth.sign_in.notify_change(user, CredentialChangeKind::EmailRemoved, former).await;
     }
     Ok(())
 }
@@ -221,13 +221,13 @@ pub(crate) struct AddressChange {
 impl AddressChange {
     /// Must precede the step, so that a concurrent reset suspends the new address.
     pub async fn begin(http: &Http, user: UserId) -> Result<Self, hubbub_auth::Error> {
-        let grant = code_grant(Some(http.0.auth.basis(user).await?), Issuer::Server);
-        Ok(Self { user, former: http.0.auth.verified_address(user).await?, grant })
+        let grant = code_grant(Some(http.0.auth.accounts.basis(user).await?), Issuer::Server);
+        Ok(Self { user, former: http.0.auth.sign_in.verified_address(user).await?, grant })
     }
 
     /// For a step that sets the address only if the account has none.
     pub async fn finish_if_first(self, http: &Http) -> Result<(), hubbub_auth::Error> {
-        if self.former.is_none() && http.0.auth.verified_address(self.user).await?.is_some() {
+        if self.former.is_none() && http.0.auth.sign_in.verified_address(self.user).await?.is_some() {
             self.finish(http).await?;
         }
         Ok(())
@@ -235,10 +235,10 @@ impl AddressChange {
 
     pub async fn finish(self, http: &Http) -> Result<(), hubbub_auth::Error> {
         let auth = &http.0.auth;
-        if auth.verified_address(self.user).await? != self.former {
-            auth.notify_change(self.user, CredentialChangeKind::EmailChanged, self.former).await;
+        if auth.sign_in.verified_address(self.user).await? != self.former {
+            auth.sign_in.notify_change(self.user, CredentialChangeKind::EmailChanged, self.former).await;
         }
-        auth.grant_email(self.user, self.grant).await
+        auth.sign_in.grant_email(self.user, self.grant).await
     }
 }
 
@@ -255,7 +255,7 @@ impl Revocation {
             return Ok(());
         }
         let api = http.service::<Arc<ServerApi>>()?;
-        let keys = http.0.auth.api_keys_of(user, &api.keys).await?;
+        let keys = http.0.auth.sign_in.api_keys_of(user, &api.keys).await?;
         audit::target("revoked_api_keys", keys.len());
         for key in keys {
             api.keys.revoke(key.id).await?;

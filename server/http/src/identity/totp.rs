@@ -15,11 +15,11 @@ pub async fn begin(
     Caller(who): Caller,
     Body(proof): Body<Reauthentication>,
 ) -> Result<Json<TotpEnrollment>, Problem> {
-    Ok(Json(http.0.auth.begin_totp(who, &proof).await?))
+    Ok(Json(http.0.auth.sign_in.begin_totp(who, &proof).await?))
 }
 
 pub async fn confirm(State(http): State<Http>, Caller(who): Caller, Body(body): Body<ConfirmTotp>) -> Result<Json<RecoveryCodes>, Problem> {
-    Ok(Json(http.0.auth.confirm_totp(who, &body.code).await?))
+    Ok(Json(http.0.auth.sign_in.confirm_totp(who, &body.code).await?))
 }
 
 pub async fn begin_required(
@@ -27,7 +27,7 @@ pub async fn begin_required(
     parts: Parts,
     Body(body): Body<BeginRequiredTotp>,
 ) -> Result<Json<TotpEnrollment>, Problem> {
-    Ok(Json(http.0.auth.begin_required_totp(&body.name, &body.password, Peer::of(&parts, &http).address).await?))
+    Ok(Json(http.0.auth.sign_in.begin_required_totp(&body.name, &body.password, Peer::of(&parts, &http).address).await?))
 }
 
 pub async fn confirm_required(
@@ -35,7 +35,8 @@ pub async fn confirm_required(
     parts: Parts,
     Body(body): Body<ConfirmRequiredTotp>,
 ) -> Result<Json<RecoveryCodes>, Problem> {
-    let (user, codes) = http.0.auth.confirm_required_totp(&body.name, &body.password, &body.code, Peer::of(&parts, &http).address).await?;
+    let (user, codes) =
+        http.0.auth.sign_in.confirm_required_totp(&body.name, &body.password, &body.code, Peer::of(&parts, &http).address).await?;
     tracing::info!(%user, "required two-factor authentication was set up");
     Ok(Json(codes))
 }
@@ -45,12 +46,12 @@ pub async fn renew_recovery_codes(
     Caller(who): Caller,
     Body(proof): Body<Reauthentication>,
 ) -> Result<Json<RecoveryCodes>, Problem> {
-    Ok(Json(http.0.auth.renew_recovery_codes(who, &proof).await?))
+    Ok(Json(http.0.auth.sign_in.renew_recovery_codes(who, &proof).await?))
 }
 
 pub async fn disable(State(http): State<Http>, Caller(who): Caller, Body(proof): Body<Reauthentication>) -> Result<StatusCode, Problem> {
-    http.0.auth.reauthenticate(who, &proof).await?;
-    http.0.auth.remove_totp(who.user).await?;
+    http.0.auth.sign_in.reauthenticate(who, &proof).await?;
+    http.0.auth.sign_in.remove_totp(who.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -58,7 +59,7 @@ pub async fn reset(State(http): State<Http>, Admin(admin): Admin, Params(user): 
     if admin == user {
         return Err(Problem::new(ErrorCode::Forbidden, "use `POST /v1/me/totp/disable` for your own account"));
     }
-    http.0.auth.user(user).await?.ok_or(ErrorCode::NotFound)?;
-    http.0.auth.remove_totp(user).await?;
+    http.0.auth.accounts.user(user).await?.ok_or(ErrorCode::NotFound)?;
+    http.0.auth.sign_in.remove_totp(user).await?;
     Ok(StatusCode::NO_CONTENT)
 }

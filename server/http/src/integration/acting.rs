@@ -73,7 +73,7 @@ async fn check_user(http: &Http, key: &ServerKey, user: UserId) -> Result<(), Pr
     }
     let api = http.service::<std::sync::Arc<super::ServerApi>>()?;
     users::refuse_erased(&api, user).await?;
-    if http.0.auth.is_disabled(user).await? {
+    if http.0.auth.accounts.is_disabled(user).await? {
         return refuse("a disabled account");
     }
     Ok(())

@@ -14,7 +14,7 @@ use crate::{Http, Problem};
 
 pub async fn list(State(http): State<Http>, Service(api): Api) -> Result<Json<ApiKeys>, Problem> {
     let keys = api.keys.list().await?;
-    Ok(Json(ApiKeys { keys, creators: http.0.auth.api_key_creators().await? }))
+    Ok(Json(ApiKeys { keys, creators: http.0.auth.sign_in.api_key_creators().await? }))
 }
 
 pub async fn create(
@@ -24,11 +24,11 @@ pub async fn create(
     Body(body): Body<CreateApiKey>,
 ) -> Result<Json<CreatedApiKey>, Problem> {
     let auth = &http.0.auth;
-    auth.close_setup().await?;
-    let grant = auth.item_grant(who).await?;
+    auth.sign_in.close_setup().await?;
+    let grant = auth.tokens.item_grant(who).await?;
     let created = api.keys.create(body).await?;
-    auth.grant_api_key(created.key.id, grant).await?;
-    auth.notify_change(who.user, CredentialChangeKind::ApiKeyCreated, None).await;
+    auth.sign_in.grant_api_key(created.key.id, grant).await?;
+    auth.sign_in.notify_change(who.user, CredentialChangeKind::ApiKeyCreated, None).await;
     audit::target("key", created.key.id);
     if let Some(workspace) = created.key.workspace {
         audit::target("workspace", workspace);

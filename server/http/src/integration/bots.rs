@@ -29,7 +29,7 @@ pub async fn list(State(http): State<Http>, mut parts: Parts) -> Result<Json<res
 
 pub async fn create(State(http): State<Http>, Service(bots): Service<Bots>, Body(body): Body<CreateBot>) -> Result<Json<Bot>, Problem> {
     bots.check_capacity()?;
-    let user = http.0.auth.add_managed_user(&body.name, &body.display).await?;
+    let user = http.0.auth.accounts.add_managed_user(&body.name, &body.display).await?;
     audit::target("user", user.id);
     bots.register(user.id).await?;
     Ok(Json(Bot { id: user.id, name: user.name, display: user.display }))
@@ -37,7 +37,7 @@ pub async fn create(State(http): State<Http>, Service(bots): Service<Bots>, Body
 
 pub async fn delete(State(http): State<Http>, Service(bots): Service<Bots>, Params(bot): Params<UserId>) -> Result<StatusCode, Problem> {
     bots.require(bot).await?;
-    http.0.auth.disable_deleted_bot(bot).await?;
+    http.0.auth.sign_in.disable_deleted_bot(bot).await?;
     // The bot stays listed until it has left every room, so that a failed request can be repeated.
     Box::pin(bots.leave_rooms(bot)).await?;
     bots.unregister(bot).await?;

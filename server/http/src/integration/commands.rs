@@ -47,7 +47,7 @@ pub async fn run(
 
 async fn is_active_member(http: &Http, bot: UserId, room: RoomId) -> Result<bool, Problem> {
     match http.0.node.authorize(bot, room, Action::Read).await {
-        Ok(()) => Ok(!http.0.auth.is_disabled(bot).await?),
+        Ok(()) => Ok(!http.0.auth.accounts.is_disabled(bot).await?),
         Err(ErrorCode::NotFound) => Ok(false),
         Err(code) => Err(code.into()),
     }

@@ -69,7 +69,7 @@ impl<'a> Resolver<'a> {
     /// `None` if `text` is neither an id nor an external id. Errors: `not_found` for an unknown external id.
     pub async fn user(&self, text: &str) -> Result<Option<UserId>, Problem> {
         let Some(external_id) = text.strip_prefix(PREFIX) else { return Ok(text.parse().ok()) };
-        match self.http.0.auth.external_user(&issuer_in(self.workspace, &self.api.issuer), external_id).await? {
+        match self.http.0.auth.sign_in.external_user(&issuer_in(self.workspace, &self.api.issuer), external_id).await? {
             Some(user) => Ok(Some(user.id)),
             None => Err(Problem::new(ErrorCode::NotFound, "no user has this external id")),
         }

@@ -59,7 +59,7 @@ pub async fn receive(
     let webhook = bots.verify_incoming(&secret).await?;
     let result = post(&http, &webhook, key, body).await;
     if let Err(problem) = &result
-        && http.0.auth.spend_on_node(LOG_LINES, webhook.id.as_bytes()).await.is_ok()
+        && http.0.auth.limiter.count_on_node(LOG_LINES, webhook.id.as_bytes()).await.is_ok()
     {
         // The detail is left out, because a moderation rule or a before-send hook may quote the text there.
         tracing::warn!(webhook = %webhook.id, room = %webhook.room, code = problem.code.text(), "incoming webhook refused");
@@ -70,7 +70,7 @@ pub async fn receive(
 async fn post(http: &Http, webhook: &IncomingWebhook, key: Key, body: axum::body::Body) -> Result<(), Problem> {
     let bot = webhook.bot;
     admit(http, bot).await?;
-    if http.0.auth.is_disabled(bot).await? {
+    if http.0.auth.accounts.is_disabled(bot).await? {
         return Err(Problem::new(ErrorCode::Forbidden, "this webhook's bot is disabled"));
     }
     let too_long = |_| Problem::new(ErrorCode::TooLong, "the payload must have at most 1 MiB");
@@ -120,7 +120,7 @@ async fn post_parts(http: &Http, webhook: &IncomingWebhook, key: Key, texts: Vec
 
 async fn admit(http: &Http, bot: UserId) -> Result<(), Problem> {
     if http.admit(bot).is_err() {
-        http.0.auth.spend_on_node(BURST, bot.as_bytes()).await?;
+        http.0.auth.limiter.count_on_node(BURST, bot.as_bytes()).await?;
     }
     Ok(())
 }

@@ -41,8 +41,8 @@ pub async fn users(
             let auth = &http.0.auth;
             let limit = page_limit(limit)?;
             let page = match q.is_empty() {
-                true => auth.list_users((!cursor.is_empty()).then_some(cursor.as_str()), limit).await?,
-                false => auth.search_page(&q, &cursor, limit).await?,
+                true => auth.accounts.list_users((!cursor.is_empty()).then_some(cursor.as_str()), limit).await?,
+                false => auth.accounts.search_page(&q, &cursor, limit).await?,
             };
             (page.users, page.next)
         }
@@ -61,7 +61,7 @@ async fn tenant_users(http: &Http, workspace: RoomId, text: String, list: List) 
     let ids = http.service::<Tenants>()?.users(workspace, list.after()?.map(UserId), limit).await?;
     let next = cursor(ids.last().map(|user| user.0), ids.len(), limit);
     let query = UserQuery { text, among: Some(ids.into_iter().collect()), order: UserOrder::NameAfter(String::new()), limit };
-    Ok((http.0.auth.search(query).await?, next))
+    Ok((http.0.auth.accounts.search(query).await?, next))
 }
 
 #[derive(Default, Deserialize)]

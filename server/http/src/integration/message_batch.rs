@@ -151,7 +151,7 @@ async fn find_author(http: &Http, api: &ServerApi, resolver: &Resolver<'_>, auth
         // The room does not check the author of an imported message, who may be disabled by now.
         users::find(http, user).await?;
         users::refuse_erased(api, user).await?;
-    } else if http.0.auth.is_disabled(user).await? {
+    } else if http.0.auth.accounts.is_disabled(user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_DISABLED));
     }
     Ok(user)

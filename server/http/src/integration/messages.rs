@@ -26,7 +26,7 @@ pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Bod
         return Err(Problem::new(ErrorCode::Forbidden, "field `user`: post as the system with `POST /v1/server/rooms/{room}/messages`"));
     }
     // The room checks membership and everything else.
-    if http.0.auth.is_disabled(user).await? {
+    if http.0.auth.accounts.is_disabled(user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_DISABLED));
     }
     submit(&http, user, room, &key, post_command(body)).await

@@ -36,23 +36,23 @@ pub async fn upsert(
         key.require(ApiScope::Tokens)?;
         check_password_hash(hash)?;
     }
-    if let Some(user) = auth.external_user(&issuer, &external_id).await? {
+    if let Some(user) = auth.sign_in.external_user(&issuer, &external_id).await? {
         refuse_erased(&api, user.id).await?;
-        let changes_state = disabled == Some(!auth.is_disabled(user.id).await?);
+        let changes_state = disabled == Some(!auth.accounts.is_disabled(user.id).await?);
         if password_hash.is_some() || changes_state {
             refuse_admin(user.admin)?;
         }
     }
-    let (user, created) = auth.upsert_external(ExternalUser { issuer, subject: external_id.clone(), name, display }).await?;
+    let (user, created) = auth.sign_in.upsert_external(ExternalUser { issuer, subject: external_id.clone(), name, display }).await?;
     tenants::place(&http, key.workspace(), user.id, workspace_member).await?;
     if let Some(hash) = password_hash {
-        auth.import_password_hash(user.id, &hash).await?;
+        auth.sign_in.import_password_hash(user.id, &hash).await?;
     }
     // A backend that repeats `disabled: false` must not undo a ban. The response shows the account as disabled.
     if let Some(disabled) = disabled
-        && (disabled || auth.is_disabled(user.id).await? && !auth.is_banned(user.id).await?)
+        && (disabled || auth.accounts.is_disabled(user.id).await? && !auth.accounts.is_banned(user.id).await?)
     {
-        auth.set_disabled_by_id(user.id, disabled).await?;
+        auth.sign_in.set_disabled_by_id(user.id, disabled).await?;
     }
     if let Some(custom) = custom {
         api.data.set_user(user.id, custom).await?;
@@ -98,7 +98,7 @@ pub async fn issue_token(
 
 pub async fn disconnect(State(http): State<Http>, Params(user): Params<UserId>) -> Result<StatusCode, Problem> {
     refuse_admin(find(&http, user).await?.admin)?;
-    http.0.auth.log_out_all(user, None).await?;
+    http.0.auth.tokens.log_out_all(user, None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -112,12 +112,12 @@ pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, re
     // Users see this in their device list, where the backend's address would mislead.
     let origin = |device| Origin { address: Ipv4Addr::UNSPECIFIED.into(), device, label: SERVER_API_LABEL.to_owned() };
     if !request.refresh {
-        let tokens = http.0.auth.issue_access_by(delegation, user, origin(request.device.unwrap_or_default())).await?;
-        http.0.auth.keep_pushes(&tokens, push_days).await?;
+        let tokens = http.0.auth.tokens.issue_access(delegation, user, origin(request.device.unwrap_or_default())).await?;
+        http.0.auth.tokens.keep_pushes(&tokens, push_days).await?;
         return Ok(tokens);
     }
     let signed_in =
-        http.0.auth.start_login_by(delegation, user, origin(request.device.unwrap_or_else(|| DeviceId(Uuid::now_v7())))).await?;
+        http.0.auth.tokens.start_login_by(delegation, user, origin(request.device.unwrap_or_else(|| DeviceId(Uuid::now_v7())))).await?;
     Ok(Tokens {
         user,
         login: signed_in.identity.login,
@@ -128,7 +128,7 @@ pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, re
 }
 
 pub(super) async fn find(http: &Http, user: UserId) -> Result<User, Problem> {
-    http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no user has this id"))
+    http.0.auth.accounts.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no user has this id"))
 }
 
 pub(super) async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), Problem> {
@@ -140,13 +140,13 @@ pub(super) async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), P
 
 /// Of several identities, that of the default issuer gives the external id.
 pub(super) async fn describe_stored(http: &Http, api: &ServerApi, user: User) -> Result<ServerUser, Problem> {
-    let identities = http.0.auth.identities(user.id).await?;
+    let identities = http.0.auth.accounts.identities(user.id).await?;
     let identity = identities.into_iter().max_by_key(|identity| split_issuer(&identity.issuer).1 == api.issuer);
     describe(http, api, user, identity.map(|identity| identity.subject)).await
 }
 
 async fn describe(http: &Http, api: &ServerApi, user: User, external_id: Option<String>) -> Result<ServerUser, Problem> {
-    let disabled = http.0.auth.is_disabled(user.id).await?;
+    let disabled = http.0.auth.accounts.is_disabled(user.id).await?;
     let custom = api.data.user(user.id).await?;
     Ok(ServerUser { id: user.id, external_id, name: user.name, display: user.display, disabled, custom, created: false })
 }

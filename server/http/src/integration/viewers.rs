@@ -16,7 +16,7 @@ use crate::service::Service;
 use crate::{Http, Problem};
 
 const TOKEN_DEFAULT_S: u32 = 3_600;
-const TOKEN_MAX_S: u32 = hubbub_auth::Auth::VIEWER_TOKEN_MAX_S;
+const TOKEN_MAX_S: u32 = hubbub_auth::Tokens::VIEWER_TOKEN_MAX_S;
 
 pub async fn access(Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<RoomAccessSettings>, Problem> {
     Ok(Json(api.rooms.access_settings(room).await?))
@@ -45,7 +45,7 @@ pub async fn create_token(
         return Err(Problem::new(ErrorCode::BadRequest, format!("field `seconds`: must be between 1 and {TOKEN_MAX_S}")));
     }
     api.rooms.get(room).await?;
-    Ok(Json(http.0.auth.issue_viewer_token_for_key(room, key.0.id, seconds)?))
+    Ok(Json(http.0.auth.tokens.issue_viewer_token_for_key(room, key.0.id, seconds)?))
 }
 
 pub async fn count(

@@ -57,7 +57,7 @@ impl Moderator {
         }
         let principal = match self.session {
             None => Principal::ApiKey,
-            Some(who) if http.0.auth.is_admin_session(who).await? => Principal::Admin,
+            Some(who) if http.0.auth.tokens.is_admin_session(who).await? => Principal::Admin,
             Some(_) => Principal::User,
         };
         decide(principal, Action::ModerateServer, &Facts::of(Context::default()))

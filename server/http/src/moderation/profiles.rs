@@ -50,9 +50,9 @@ pub(super) async fn file(
 ) -> Result<CreatedReport, Problem> {
     let moderation = http.service::<Moderation>()?;
     let host = Host::new(http.0.node.clone());
-    let account = http.0.auth.user(author).await?.ok_or_else(tenants::no_user)?;
+    let account = http.0.auth.accounts.user(author).await?.ok_or_else(tenants::no_user)?;
     let mut lines = vec![format!("{} (@{})", account.display, account.name)];
-    lines.extend(http.0.auth.current_settings(vec![author]).await?.into_iter().map(|settings| settings.status_text));
+    lines.extend(http.0.auth.accounts.current_settings(vec![author]).await?.into_iter().map(|settings| settings.status_text));
     let mut tenant = moderation.tenants.of_user(author).await?;
     let mut context_to = 0;
     if let Some(room) = request {
@@ -85,8 +85,8 @@ pub async fn clear(
         audit::target("username", "replaced");
     }
     clear_in(&http, who, &moderation, scope, user, body.username).await?;
-    let profile = http.0.auth.profile(user).await?;
-    let disabled = http.0.auth.is_disabled(user).await?;
+    let profile = http.0.auth.accounts.profile(user).await?;
+    let disabled = http.0.auth.accounts.is_disabled(user).await?;
     let bot = http.enabled::<Bots>().is_some_and(|bots| bots.contains(user));
     Ok(Json(Profile { disabled, bot, ..profile }))
 }
@@ -110,6 +110,6 @@ pub(super) async fn clear_in(
             check_rank(http, who, scope, scope, user).await?;
         }
     }
-    http.0.auth.clear_profile(user, rename).await?;
+    http.0.auth.accounts.clear_profile(user, rename).await?;
     Ok(http.service::<Files>()?.remove_picture(AssetScope::UserPicture(user)).await?)
 }

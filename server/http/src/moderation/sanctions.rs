@@ -54,7 +54,7 @@ pub async fn put(
     let sanction = moderation.settings.impose(scope, channel, user, who.user, body).await?;
     match sanction.kind {
         SanctionKind::Timeout => {}
-        SanctionKind::Ban if room == SERVER => http.0.auth.set_banned(user, true).await?,
+        SanctionKind::Ban if room == SERVER => http.0.auth.sign_in.set_banned(user, true).await?,
         SanctionKind::Ban => {
             let key = Key::internal(Uuid::now_v7().to_string());
             if let Err(problem) = http.submit(who.user, room, key, None, RoomCommand::Kick { user }).await
@@ -85,7 +85,7 @@ pub async fn lift(
         who.check(&http, room, Action::LiftSanction { target: target.unwrap_or(Role::Guest) }).await?;
     }
     if room == SERVER && sanction.kind == SanctionKind::Ban {
-        http.0.auth.set_banned(user, false).await?;
+        http.0.auth.sign_in.set_banned(user, false).await?;
     }
     moderation.settings.lift(scope, sanction).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -95,7 +95,7 @@ pub async fn lift(
 pub(super) async fn check_rank(http: &Http, who: Moderator, scope: RoomId, room: RoomId, user: UserId) -> Result<(), Problem> {
     let node = &http.0.node;
     let protected = || Problem::from(Reason::ProtectedRole);
-    let account = http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
+    let account = http.0.auth.accounts.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
     if room == SERVER {
         return if account.admin { Err(protected()) } else { Ok(()) };
     }

@@ -41,21 +41,21 @@ pub async fn set(
     let auth = &http.0.auth;
     let address = parse_address(&request.address)?.to_string();
     // The address can reset the password, so an access token alone must not change it.
-    let basis = auth.basis(who.user).await?;
-    auth.reauthenticate(who, &request.proof).await?;
-    auth.spend(PER_SENDER, who.user.as_bytes()).await?;
-    auth.spend(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
-    let user = auth.user(who.user).await?.ok_or(ErrorCode::Forbidden)?;
+    let basis = auth.accounts.basis(who.user).await?;
+    auth.sign_in.reauthenticate(who, &request.proof).await?;
+    auth.limiter.count(PER_SENDER, who.user.as_bytes()).await?;
+    auth.limiter.count(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
+    let user = auth.accounts.user(who.user).await?.ok_or(ErrorCode::Forbidden)?;
     // A session that has just shown the password could also sign in with it.
-    let ceiling = if auth.account_security(who).await?.password { Ceiling::Full } else { auth.session(who).await?.ceiling };
+    let ceiling = if auth.sign_in.account_security(who).await?.password { Ceiling::Full } else { auth.tokens.session(who).await?.ceiling };
     notifier.send_verification_on(basis, ceiling, &user, &address).await?;
     Ok(Json(notifier.email_status(who.user).await?))
 }
 
 pub async fn remove(State(http): State<Http>, Caller(who): Caller, Service(notifier): Notifications) -> Result<StatusCode, Problem> {
     // With a password, the address is the way to recover the account.
-    if http.0.auth.account_security(who).await?.password {
-        http.0.auth.require_ceiling(who, Ceiling::Full).await?;
+    if http.0.auth.sign_in.account_security(who).await?.password {
+        http.0.auth.tokens.require_ceiling(who, Ceiling::Full).await?;
     }
     remove_email(&http, &notifier, who.user).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -92,7 +92,7 @@ pub async fn request_reset(
 ) -> Result<StatusCode, Problem> {
     notifier.mailer()?;
     let client = Peer::of(&parts, &http).address;
-    http.0.auth.spend_for_client(RESETS_PER_CLIENT, client).await?;
+    http.0.auth.limiter.count_for_client(RESETS_PER_CLIENT, client).await?;
     // In the background, so that neither the response nor its timing shows whether the account exists. Failures are logged at their source.
     features::task::spawn(async move { send_reset(&http, &notifier, request.account.trim()).await.ok() });
     Ok(StatusCode::NO_CONTENT)
@@ -101,18 +101,18 @@ pub async fn request_reset(
 async fn send_reset(http: &Http, notifier: &Notifier, account: &str) -> Result<(), Problem> {
     let auth = &http.0.auth;
     let user = match notifier.address_owner(account).await? {
-        Some(owner) => auth.user(owner).await?,
-        None => auth.user_named(account.trim_start_matches('@')).await?,
+        Some(owner) => auth.accounts.user(owner).await?,
+        None => auth.accounts.user_named(account.trim_start_matches('@')).await?,
     };
     let user = user.ok_or(ErrorCode::NotFound)?;
     let address = notifier.recovery_address(user.id).await?.ok_or(ErrorCode::NotFound)?;
-    if auth.is_email_suspended(user.id).await? {
+    if auth.sign_in.is_email_suspended(user.id).await? {
         return Ok(());
     }
-    auth.spend(RESETS_PER_ACCOUNT, user.id.as_bytes()).await?;
-    let reset = auth.create_mailed_reset(user.id).await?;
+    auth.limiter.count(RESETS_PER_ACCOUNT, user.id.as_bytes()).await?;
+    let reset = auth.sign_in.create_mailed_reset(user.id).await?;
     // An operator's reset in between would not have cancelled this code.
-    if auth.is_email_suspended(user.id).await? {
+    if auth.sign_in.is_email_suspended(user.id).await? {
         return Ok(());
     }
     Ok(notifier.queue_password_reset(&user, &address, &reset).await?)
@@ -128,20 +128,20 @@ pub async fn invite(
     let auth = &http.0.auth;
     let code = request.code.trim();
     let address = parse_address(&request.address)?.to_string();
-    let is_admin = auth.is_admin_session(who).await?;
+    let is_admin = auth.tokens.is_admin_session(who).await?;
     let (is_allowed, workspace) = if is_link_code(code) {
-        let link = auth.link_by_code(code).await?;
+        let link = auth.invitations.link_by_code(code).await?;
         let is_allowed = link.created_by == who.user && !link.is_used_up() && retain_if_authorized(&http, &link).await?;
         (is_allowed, Some((link.workspace, http.view(link.workspace).await?.settings.name.clone())))
     } else {
-        (is_admin && auth.is_open_invite(code).await?, None)
+        (is_admin && auth.invitations.is_open_invite(code).await?, None)
     };
-    let inviter = auth.user(who.user).await?.filter(|_| is_allowed).ok_or(ErrorCode::NotFound)?;
+    let inviter = auth.accounts.user(who.user).await?.filter(|_| is_allowed).ok_or(ErrorCode::NotFound)?;
     if !is_admin {
         let is_new = features::now_ms() < inviter.created_at + NEW_ACCOUNT_MS;
-        auth.spend(if is_new { PER_NEW_SENDER } else { PER_SENDER }, who.user.as_bytes()).await?;
+        auth.limiter.count(if is_new { PER_NEW_SENDER } else { PER_SENDER }, who.user.as_bytes()).await?;
     }
-    auth.spend(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
+    auth.limiter.count(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
     notifier.mail_invitation(&inviter, &address, workspace, code).await?;
     Ok(StatusCode::NO_CONTENT)
 }

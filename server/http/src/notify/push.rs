@@ -35,7 +35,7 @@ pub async fn subscribe(
     Body(request): Body<CreatePushSubscription>,
 ) -> Result<Json<PushSubscriptionInfo>, Problem> {
     let token = bearer(&headers).ok_or(ErrorCode::Unauthenticated)?;
-    let key = http.0.auth.check_access(token).await?.lease.key;
+    let key = http.0.auth.tokens.check_access(token).await?.lease.key;
     Ok(Json(notifier.add_subscription(who.user, who.login, key, request).await?))
 }
 
@@ -49,7 +49,7 @@ pub async fn test(
     Caller(who): Caller,
     Service(notifier): Notifications,
 ) -> Result<Json<PushTestResult>, Problem> {
-    http.0.auth.spend(TESTS, who.user.as_bytes()).await?;
+    http.0.auth.limiter.count(TESTS, who.user.as_bytes()).await?;
     Ok(Json(PushTestResult { deliveries: notifier.test(who.user).await? }))
 }
 
@@ -87,7 +87,7 @@ pub async fn explain(
     let user = recipient.user.unwrap_or(who.user);
     if user == who.user {
         http.0.node.authorize(user, room, Action::Read).await?;
-    } else if !http.0.auth.is_admin_session(who).await? {
+    } else if !http.0.auth.tokens.is_admin_session(who).await? {
         return Err(Problem::new(ErrorCode::Forbidden, "only an administrator can ask about another user"));
     }
     Ok(Json(notifier.explain(user, room, seq).await?))

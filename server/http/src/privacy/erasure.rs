@@ -20,11 +20,11 @@ pub async fn erase_own(
     Service(erasures): Service<Erasures>,
     Body(proof): Body<Reauthentication>,
 ) -> Response {
-    http.0.auth.confirm_destruction(who, &proof).await?;
-    if http.0.auth.is_last_administrator(who.user).await? {
+    http.0.auth.sign_in.confirm_destruction(who, &proof).await?;
+    if http.0.auth.accounts.is_last_administrator(who.user).await? {
         return Err(Problem::from(Reason::OnlyAdministrator));
     }
-    Ok(Json(http.0.auth.request_erasure(&erasures, who.user, ErasureRequester::User).await?))
+    Ok(Json(http.0.auth.sign_in.request_erasure(&erasures, who.user, ErasureRequester::User).await?))
 }
 
 pub async fn erase_as_admin(
@@ -36,12 +36,12 @@ pub async fn erase_as_admin(
     if user == admin {
         return Err(Problem::new(ErrorCode::Forbidden, "use `DELETE /v1/me` to delete your own account"));
     }
-    Ok(Json(http.0.auth.request_erasure(&erasures, user, ErasureRequester::Admin).await?))
+    Ok(Json(http.0.auth.sign_in.request_erasure(&erasures, user, ErasureRequester::Admin).await?))
 }
 
 pub async fn erase_with_key(State(http): State<Http>, Service(erasures): Service<Erasures>, Params(user): Params<UserId>) -> Response {
-    refuse_admin(http.0.auth.profile(user).await?.admin)?;
-    Ok(Json(http.0.auth.request_erasure(&erasures, user, ErasureRequester::ApiKey).await?))
+    refuse_admin(http.0.auth.accounts.profile(user).await?.admin)?;
+    Ok(Json(http.0.auth.sign_in.request_erasure(&erasures, user, ErasureRequester::ApiKey).await?))
 }
 
 pub async fn show(Service(erasures): Service<Erasures>, Params(receipt): Params<String>) -> Response {

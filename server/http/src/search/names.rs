@@ -103,7 +103,7 @@ impl<'a> Names<'a> {
         if check_username(name).is_err() {
             return Ok(name.parse().ok());
         }
-        Ok(self.http.0.auth.user_named(name).await?.map(|user| user.id))
+        Ok(self.http.0.auth.accounts.user_named(name).await?.map(|user| user.id))
     }
 
     /// A name that is no username stands for the users whose display name has its words.

@@ -53,7 +53,7 @@ pub(super) async fn visible(http: &Http, who: Identity, users: &[UserId]) -> Res
     let all: HashSet<UserId> = users.iter().copied().collect();
     let Some(tenants) = http.enabled::<Tenants>() else { return Ok(all) };
     let visible = Box::pin(tenants.visible(who.user, users)).await?;
-    Ok(if visible.len() < all.len() && http.0.auth.is_admin_session(who).await? { all } else { visible })
+    Ok(if visible.len() < all.len() && http.0.auth.tokens.is_admin_session(who).await? { all } else { visible })
 }
 
 /// Errors: `not_found`, as for an id that no user has.

@@ -1,0 +1,84 @@
+//! Lists users in the order of their usernames, with limited work per page.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use schema::UserId;
+use schema::record::User;
+
+use super::Filter;
+use crate::{Accounts, Error, check_username};
+
+/// The most users that one page examines.
+const EXAMINED_MAX: usize = 2_000;
+const BATCH: usize = 250;
+/// Index rows per shard. A text with more matches is common enough to be found by reading users in order.
+const SHARD_ROWS: usize = 128;
+
+/// A page may be short or empty although `next` is present.
+#[derive(Clone, Debug)]
+pub struct UserPage {
+    pub users: Vec<User>,
+    /// The cursor of the next page; `None` at the end.
+    pub next: Option<String>,
+}
+
+impl Accounts {
+    /// Lists all users except erased ones. The cursor is opaque. Errors: `Invalid` for an invalid cursor.
+    pub async fn list_users(&self, cursor: Option<&str>, limit: usize) -> Result<UserPage, Error> {
+        let parse = |cursor: &str| String::from_utf8(URL_SAFE_NO_PAD.decode(cursor).ok()?).ok().filter(|name| check_username(name).is_ok());
+        let after = cursor.map_or(Some(String::new()), parse);
+        let after = after.ok_or_else(|| Error::Invalid("`cursor` must be the value that the previous page returned".into()))?;
+        let page = self.search_page("", &after, limit).await?;
+        Ok(UserPage { next: page.next.map(|name| URL_SAFE_NO_PAD.encode(name)), ..page })
+    }
+
+    /// The users that match `text`, after the username `after`. The cursor is the `after` of the next page.
+    pub async fn search_page(&self, text: &str, after: &str, limit: usize) -> Result<UserPage, Error> {
+        self.page(&Filter::new(text, None), &after.to_lowercase(), limit.max(1)).await
+    }
+
+    /// `limit` must not be 0.
+    pub(super) async fn page(&self, filter: &Filter, after: &str, limit: usize) -> Result<UserPage, Error> {
+        let Some(candidates) = self.all_candidates(filter).await? else { return self.walk(filter, after, limit).await };
+        let mut users = self.matching(filter, &candidates).await?;
+        users.retain(|user| user.name.to_ascii_lowercase().as_str() > after);
+        users.sort_by_cached_key(|user| user.name.to_ascii_lowercase());
+        Ok(cut(users, limit))
+    }
+
+    /// Users that include every match, if the scope or the index narrows them down.
+    async fn all_candidates(&self, filter: &Filter) -> Result<Option<Vec<UserId>>, Error> {
+        if let Some(scope) = &filter.among {
+            return Ok(Some(scope.iter().copied().collect()));
+        }
+        if filter.text.len() <= 1 || !self.is_index_complete().await? {
+            return Ok(None);
+        }
+        let candidates = self.candidates(&filter.text, SHARD_ROWS).await?;
+        Ok(candidates.is_complete.then_some(candidates.users))
+    }
+
+    /// Reads users in order, without the index.
+    pub(super) async fn walk(&self, filter: &Filter, after: &str, limit: usize) -> Result<UserPage, Error> {
+        let batch = if filter.text.is_empty() { limit.saturating_add(1).min(BATCH) } else { BATCH };
+        let mut users = Vec::new();
+        let mut after = after.to_owned();
+        let mut examined = 0;
+        while examined < EXAMINED_MAX {
+            let read = self.users(&after, batch).await?;
+            let last = read.get(batch - 1).map(|last| last.name.to_ascii_lowercase());
+            examined += read.len();
+            users.extend(read.into_iter().filter(|user| filter.matches(user)));
+            let Some(last) = last.filter(|_| users.len() <= limit) else { return Ok(cut(users, limit)) };
+            after = last;
+        }
+        Ok(UserPage { users, next: Some(after) })
+    }
+}
+
+/// `users` must be all remaining matches, or more than `limit`.
+fn cut(mut users: Vec<User>, limit: usize) -> UserPage {
+    let next = (users.len() > limit).then(|| users[limit - 1].name.to_ascii_lowercase());
+    users.truncate(limit);
+    UserPage { users, next }
+}
