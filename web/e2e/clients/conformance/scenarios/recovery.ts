@@ -8,9 +8,9 @@ import { LONG_GAP } from './delivery';
 /** Four rooms of these fill a node's outbox twice. */
 const LARGE_TEXT = 'word '.repeat(600);
 const LARGE_BACKLOG = 200;
-const FRUITLESS_CONNECTIONS = 6;
-/** Above any first retry, and below the shortest sixth delay of a back-off that doubles. */
-const BACKED_OFF_MS = 1_500;
+const FRUITLESS_CONNECTIONS_MAX = 8;
+/** Far above any first retry. */
+const BACKED_OFF_MS = 2_500;
 const CARRIED_EVENTS_MAX = 60;
 
 async function expectRemoved(scene: Scene, client: DriverClient, rooms: string[]): Promise<void> {
@@ -31,20 +31,22 @@ export const recovery: Record<string, Scenario> = {
   async 'connections that gain nothing'(scene) {
     const room = await scene.room();
     await scene.connect(scene.user, [room]);
-    const readyAt: number[] = [];
+    let readyAt = Infinity;
+    let gapMs = 0;
     const dropped = scene.proxy.fromServer.add({
       name: 'closed a socket right after ready',
-      times: FRUITLESS_CONNECTIONS + 1,
+      times: FRUITLESS_CONNECTIONS_MAX,
       match: ({ ready }) => ready,
       action(frame, socket) {
-        readyAt.push(Date.now());
+        gapMs = Date.now() - readyAt;
+        readyAt = Date.now();
+        if (gapMs > BACKED_OFF_MS) dropped.end();
         socket.toClient(frame);
         if (dropped.active) socket.close(1001);
       },
     });
     await scene.proxy.outage(() => Promise.resolve());
-    await scene.happened(dropped, FRUITLESS_CONNECTIONS + 1);
-    const gapMs = readyAt.at(-1)! - readyAt.at(-2)!;
+    await scene.until('the last reconnect', () => !dropped.active);
     assert.ok(gapMs > BACKED_OFF_MS, `the client came back after ${gapMs} ms`);
   },
 
