@@ -89,7 +89,7 @@ impl<'a> Room<'a> {
         }
         prepared.rooms = vec![api.with_head(room).await?];
         let info = Info::new(options, targets, owner, room, &name).await?;
-        let load = Load::new(session.scenario.scenario.clone(), &targets.options, prepared, options);
+        let load = Load::new(session.scenario.clone(), &targets.options, prepared, options);
         Ok((Self { nodes, cluster, options, owner, committed, killed: None, info }, load, chat))
     }
 }

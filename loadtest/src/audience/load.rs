@@ -9,20 +9,20 @@ use super::Options;
 use crate::measure::Tally;
 use crate::report::Verdict;
 use crate::run::{self, Connected, Prepared, RunEventSink, START_DELAY_US, StopSignal};
-use crate::scenario::{FullScenario, Scenario};
+use crate::scenario::Scenario;
 
 /// Waiting fails after this long without progress, in addition to the viewers' reconnect delay.
 const STALL_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// One room, in which each of `users` posts `rate` messages a second.
-pub fn scenario(users: u32, rate: f64, viewers: u32, phases: &[Duration]) -> Result<FullScenario> {
+pub fn scenario(users: u32, rate: f64, viewers: u32, phases: &[Duration]) -> Result<Scenario> {
     let mut text = format!(
         "name = 'audience'\npopulation.users = {users}\nrooms = [{{ count = 1, members = {users}, viewers = {viewers} }}]\n\
          persona.publisher = {{ per_minute = {:?}, think = 'constant', actions.post = 1 }}\n",
         rate * 60.0
     );
     text.extend(phases.iter().map(|phase| format!("[[phase]]\nname = 'load'\nduration = '{}ms'\n", phase.as_millis())));
-    FullScenario::read(&text).map_err(|errors| anyhow!("{}", errors[0].message))
+    Scenario::read(&text).map_err(|errors| anyhow!("{}", errors[0].message))
 }
 
 #[derive(Clone)]

@@ -29,12 +29,12 @@ use info::State;
 use load::Load;
 use report::Usage;
 
+use crate::scenario::Scenario;
 use crate::cluster::Database;
 use crate::modes::node::{self, Connection};
 use crate::modes::session::Session;
 use crate::process;
 use crate::run::{self, Protocol, RunClock, RunEvent, START_DELAY_US, StopSignal, fleet};
-use crate::scenario::FullScenario;
 use crate::view::View;
 
 /// Open files that a node needs besides its viewers' connections.
@@ -111,7 +111,7 @@ impl Options {
         if self.likes { self.viewers + 2 } else { self.viewers * u32::from(self.members) }
     }
 
-    fn scenario(&self) -> Result<FullScenario> {
+    fn scenario(&self) -> Result<Scenario> {
         let phases: Vec<_> = [self.warm_up, self.duration].into_iter().filter(|phase| !phase.is_zero()).collect();
         load::scenario(1, self.rate, self.viewers, &phases)
     }
@@ -261,7 +261,7 @@ async fn measure(
 /// An anonymous viewer who arrives after the likes must get their total.
 async fn verify_late_viewer(load: &Load) -> Result<()> {
     let mut late = load.clone().without_users();
-    late.scenario.phase = load::scenario(1, 0.0, 0, &[Duration::from_millis(1)])?.scenario.phase;
+    late.scenario.phase = load::scenario(1, 0.0, 0, &[Duration::from_millis(1)])?.phase;
     let room = &mut late.prepared.audience.rooms[0];
     room.viewers = 1;
     if let Protocol::Viewers { participants: Some(participants), .. } = &mut room.protocol {

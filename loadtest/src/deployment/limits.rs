@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::Deployment;
 use crate::client::{Socket, Target};
 use crate::measure::ActionKind::{self, Edit, Post, React, Search, ServerPost, Thread, Typing, Upload, View};
-use crate::scenario::{FullScenario, Persona, Scenario};
+use crate::scenario::{Persona, Scenario};
 use crate::users::{TestUser, source};
 
 const PROBE_BATCH: u32 = 8;
@@ -21,7 +21,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A user's actions of these kinds per minute, at the scenario's peak load.
 fn per_minute(scenario: &Scenario, persona: &Persona, kinds: &[ActionKind]) -> f64 {
     let peak = scenario.phase.iter().map(|phase| phase.load.max(phase.load_to.unwrap_or(0.0))).fold(0.0, f64::max);
-    let weight: f64 = kinds.iter().filter_map(|kind| persona.actions.get(kind.text())).sum();
+    let weight: f64 = kinds.iter().filter_map(|kind| persona.actions.weights.get(kind.text())).sum();
     peak * persona.per_minute * weight / persona.total_weight().max(f64::MIN_POSITIVE)
 }
 
@@ -78,7 +78,7 @@ async fn retry_delay_ms(socket: &mut Socket, room: RoomId) -> Result<u32> {
 }
 
 /// Returns a warning for each setting whose default is too low. `machines` generate the load; `None` means many loopback addresses.
-pub fn above_defaults(scenario: &FullScenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
+pub fn above_defaults(scenario: &Scenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
     let users = scenario.population.users;
     let accounts = scenario.population.accounts();
     let users_per_share = f64::from(users) / scenario.persona.values().map(|it| it.share).sum::<f64>();
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn limits_per_address_depend_on_the_nodes_and_machines() {
-        let town = FullScenario::from(&built_in("town").unwrap());
+        let town = built_in("town").unwrap();
         assert_eq!(
             above_defaults(&town, 2, Some(2), true),
             ["check that `limits.connections_per_address_max` is at least 500; its default is 200"]

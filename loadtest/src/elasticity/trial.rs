@@ -95,7 +95,7 @@ impl<'a> Trial<'a> {
         let addresses = self.cluster.addresses().await?;
         let first = addresses[0];
         let mut options = run::Options { addresses, nodes: self.cluster.nodes(), ..run::Options::new("elasticity", first) };
-        let mut prepared = run::prepare(&scenario.into(), &options, &Deployment::new(scenario, None, true), &on_event).await?;
+        let mut prepared = run::prepare(scenario, &options, &Deployment::new(scenario, None, true), &on_event).await?;
         prepared.renew_old_tokens(&options, &on_event).await?;
         prepared.settings.show = Some(true);
         // A run fails when a node that it monitors exits.

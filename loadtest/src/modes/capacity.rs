@@ -49,8 +49,8 @@ pub async fn capacity(options: &Options) -> Result<u8> {
     let steps = options.steps.unwrap_or(if options.find_users { 32 } else { 16 });
     ensure!(steps > 0, "--steps must be greater than 0");
     let file = load(options.scenario.as_deref().unwrap_or(default_scenario))?;
-    ensure!(file.additions.is_empty(), "`capacity` does not support `viewers` in rooms or `users` in phases; use `run`");
-    let mut scenario = options.common.change.apply(file.scenario)?;
+    ensure!(file.has_fixed_population(), "`capacity` does not support `viewers` in rooms or `users` in phases; use `run`");
+    let mut scenario = options.common.change.apply(file)?;
     ensure!(!scenario.threshold.is_empty(), "{} has no threshold; a capacity run needs at least one", scenario.name);
     scenario.fault.clear();
     if options.find_users {
@@ -129,7 +129,7 @@ fn with_load_steps(mut scenario: Scenario, grow: f64, steps: u32) -> Option<Scen
     for step in 0..steps {
         let load = last.load * grow.powi(step as i32);
         let duration = Span::from_us(last.duration.us());
-        scenario.phase.push(Phase { name: format!("{} {}", last.name, step + 1), duration, load, load_to: None, measured: true });
+        scenario.phase.push(Phase { name: format!("{} {}", last.name, step + 1), duration, load, load_to: None, measured: true, ..last });
     }
     Some(scenario)
 }

@@ -32,7 +32,7 @@ pub async fn chaos(options: &Options) -> Result<u8> {
     let folder = tempfile::tempdir()?;
     let mut output = options.output.clone();
     output.history.get_or_insert_with(|| folder.path().join("history"));
-    let (mut session, view) = Session::open((&scenario).into(), "chaos", &node, &output, |_| {}).await?;
+    let (mut session, view) = Session::open(scenario.clone(), "chaos", &node, &output, |_| {}).await?;
     let stop = session.targets.options.stop.clone();
     let report = tokio::select! {
         report = measure(&mut session, view) => report,
@@ -56,6 +56,7 @@ fn scenario(options: &Options) -> Result<Scenario> {
     let mut written = built_in(name).context("the built-in scenario is invalid")?;
     let written_us = written.duration_us();
     let faults = std::mem::take(&mut written.fault);
+    anyhow::ensure!(written.has_fixed_population(), "`chaos` does not support `viewers` in rooms or `users` in phases; use `run`");
     let mut scenario = options.change.apply(written)?;
     scenario.fault = vary_faults(faults, written_us, scenario.duration_us(), scenario.seed);
     if node.database.is_configured() {

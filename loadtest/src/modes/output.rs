@@ -42,11 +42,7 @@ pub enum Document {
 
 pub fn schema(document: Document) -> String {
     let schema = match document {
-        Document::Scenario => {
-            let mut schema = schemars::schema_for!(Scenario);
-            schema.pointer_mut("").into_iter().for_each(crate::scenario::Additions::add_to_schema);
-            schema
-        }
+        Document::Scenario => schemars::schema_for!(Scenario),
         Document::Run => schemars::schema_for!(ReportFile),
     };
     serde_json::to_string_pretty(&schema).unwrap_or_default()

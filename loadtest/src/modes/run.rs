@@ -11,7 +11,7 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::{HeadlineMetric, RunReport};
 use crate::run::{self, RunEvent};
-use crate::scenario::{FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
+use crate::scenario::{Scenario, Span, built_in, built_in_names, built_in_text};
 use crate::view::View;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -59,7 +59,7 @@ pub struct ScenarioOverrides {
     pub accounts: Option<u32>,
     /// Duration of the last phase, such as 30s or 8h
     #[arg(long = "duration", value_name = "TIME")]
-    pub lasts: Option<Span>,
+    pub duration: Option<Span>,
     /// Load multiplier, such as 0.1 for a tenth
     #[arg(long, value_name = "FACTOR")]
     pub load: Option<f64>,
@@ -72,7 +72,7 @@ impl ScenarioOverrides {
     /// Fails if the resulting scenario is invalid.
     pub fn apply(&self, mut scenario: Scenario) -> Result<Scenario> {
         if let Some(users) = self.users {
-            scenario.population.users = users;
+            scenario.set_users(users);
         }
         if let Some(accounts) = self.accounts {
             scenario.population.accounts = Some(accounts);
@@ -84,7 +84,7 @@ impl ScenarioOverrides {
         for rooms in &mut scenario.rooms {
             rooms.members = rooms.members.min(accounts);
         }
-        if let (Some(duration), Some(last)) = (self.lasts, scenario.phase.last_mut()) {
+        if let (Some(duration), Some(last)) = (self.duration, scenario.phase.last_mut()) {
             last.duration = duration;
         }
         for persona in scenario.persona.values_mut() {
@@ -95,36 +95,34 @@ impl ScenarioOverrides {
     }
 }
 
-pub fn load(name: &str) -> Result<FullScenario> {
+pub fn load(name: &str) -> Result<Scenario> {
     let path = Path::new(name);
     let text = match built_in_text(name) {
         Some(text) => text.to_owned(),
         None if path.exists() => hubbub_credentials::read_text(path)?,
         None => bail!("{name} is neither a file nor a built-in scenario; available: {}", built_in_names().join(", ")),
     };
-    FullScenario::read(&text).map_err(|errors| {
+    Scenario::read(&text).map_err(|errors| {
         let lines: Vec<_> = errors.iter().map(|error| format!("{name}, {error}")).collect();
         anyhow::anyhow!("{}", lines.join("\n"))
     })
 }
 
 pub async fn run(Options { scenario, common: options }: &Options) -> Result<u8> {
-    let FullScenario { scenario, mut additions } = load(scenario)?;
-    additions.scale_users(scenario.population.users, options.change.users.unwrap_or(scenario.population.users));
-    let scenario = FullScenario { scenario: options.change.apply(scenario)?, additions };
-    execute(scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await
+    let scenario = options.change.apply(load(scenario)?)?;
+    execute(&scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await
 }
 
 /// Runs a scenario, shows its progress and writes its report. `configure` adjusts the run options; `conclude` adds the headline results.
 pub async fn execute(
-    scenario: impl Into<FullScenario>,
+    scenario: &Scenario,
     mode: &str,
     node: &node::Options,
     output: &output::Options,
     configure: impl FnOnce(&mut run::Options),
     conclude: impl FnOnce(&mut RunReport),
 ) -> Result<u8> {
-    let (mut session, view) = Session::open(scenario.into(), mode, node, output, configure).await?;
+    let (mut session, view) = Session::open(scenario.clone(), mode, node, output, configure).await?;
     let stop = session.targets.options.stop.clone();
     let report = tokio::select! {
         report = measure(&mut session, view) => report,

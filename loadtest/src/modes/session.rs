@@ -6,12 +6,12 @@ use anyhow::{Result, ensure};
 
 use super::node::TargetNodes;
 use super::{node, output};
+use crate::scenario::Scenario;
 use crate::deployment::{Deployment, limits};
 use crate::measure::ActionKind;
 use crate::process;
 use crate::report::diagnosis::NodeMetrics;
 use crate::run::{self, StopSignal, scrape};
-use crate::scenario::FullScenario;
 use crate::view::View;
 
 /// After a cancelled set-up, the server may still be creating what was last requested.
@@ -19,7 +19,7 @@ const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
 
 pub struct Session {
     /// Divided among the nodes.
-    pub scenario: FullScenario,
+    pub scenario: Scenario,
     pub targets: TargetNodes,
     pub deployment: Deployment,
     pub warnings: Vec<String>,
@@ -28,7 +28,7 @@ pub struct Session {
 impl Session {
     /// Starts or checks the nodes, and creates nothing on them. `configure` adjusts the run options.
     pub async fn open(
-        scenario: FullScenario,
+        scenario: Scenario,
         mode: &str,
         node: &node::Options,
         output: &output::Options,
@@ -51,7 +51,7 @@ impl Session {
 
     /// Like `open`, without output files or signal handlers.
     pub async fn prepare(
-        scenario: FullScenario,
+        scenario: Scenario,
         mode: &str,
         node: &node::Options,
         stop: &StopSignal,
@@ -64,8 +64,7 @@ impl Session {
         configure(&mut targets.options);
         targets.options.stop = stop.clone();
         let has_key = targets.api_key.is_some();
-        let fitted = run::fit_to_nodes(&scenario, &targets.options, node.group || has_key, has_key)?;
-        let scenario = FullScenario { scenario: fitted, ..scenario }.validated()?;
+        let scenario = run::fit_to_nodes(&scenario, &targets.options, node.group || has_key, has_key)?;
         ensure!(has_key || !scenario.needs_api_key(), "rooms with `viewers` require --api-key-file");
         let deployment = Deployment::new(&scenario, targets.api_key.clone(), node.group || has_key);
         let warnings = stop.cancel_on_request(check_server(&scenario, &targets, &deployment)).await?;
@@ -122,7 +121,7 @@ impl Session {
 }
 
 /// Checks a running server before anything is created on it, and returns warnings.
-async fn check_server(scenario: &FullScenario, targets: &TargetNodes, deployment: &Deployment) -> Result<Vec<String>> {
+async fn check_server(scenario: &Scenario, targets: &TargetNodes, deployment: &Deployment) -> Result<Vec<String>> {
     let TargetNodes { running, admins, options: run::Options { workers, .. }, api_key, .. } = targets;
     if running.is_empty() {
         return Ok(Vec::new());

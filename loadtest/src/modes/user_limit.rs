@@ -66,7 +66,7 @@ pub async fn find(
     let cgroups = node_cpu.map(|quota| create_cgroups(quota, node.nodes)).transpose()?;
     // The nodes start before the limit applies, so they cannot derive their threads from it.
     let node = node::Options { needs_api_key: true, node_threads: node_cpu.map(CpuQuota::whole_cores), ..node.clone() };
-    let (mut session, view) = Session::open(scenario.into(), "capacity", &node, output, |_| {}).await?;
+    let (mut session, view) = Session::open(scenario.clone(), "capacity", &node, output, |_| {}).await?;
     let stop = session.targets.options.stop.clone();
     let on_event = |event| view.on_event(event);
     let mut trials = Vec::new();

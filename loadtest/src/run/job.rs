@@ -15,14 +15,13 @@ use super::displaced::DisplacedUsers;
 use super::targets::TargetConfig;
 use super::violations::Violations;
 use crate::measure::Tally;
-use crate::scenario::{Additions, Scenario};
+use crate::scenario::Scenario;
 use crate::users::TestUser;
 
 /// One worker's share of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
     pub scenario: Scenario,
-    pub additions: Additions,
     pub audience: Audience,
     pub worker: u32,
     pub workers: u32,

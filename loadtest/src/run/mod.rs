@@ -63,7 +63,7 @@ use crate::cluster::LocalCluster;
 use crate::deployment::Deployment;
 use crate::measure::{ActionKind, Tally};
 use crate::report::{self, Moment, RunReport};
-use crate::scenario::{FaultRequirement, FullScenario, Scenario};
+use crate::scenario::{FaultRequirement, Scenario};
 use collect::Collector;
 use faults::FaultInjector;
 use fleet::Fleet;
@@ -152,12 +152,12 @@ pub type RunEventSink<'a> = &'a (dyn Fn(RunEvent) + Sync);
 pub async fn run(scenario: &Scenario, options: &Options, on_event: RunEventSink<'_>) -> Result<RunReport> {
     let is_cluster = options.group.is_some();
     let scenario = &fit_to_nodes(scenario, options, is_cluster, false)?;
-    run_on(&scenario.into(), options, &Deployment::new(scenario, None, is_cluster), on_event).await
+    run_on(scenario, options, &Deployment::new(scenario, None, is_cluster), on_event).await
 }
 
 /// `scenario` must come from `fit_to_nodes`.
 pub(crate) async fn run_on(
-    scenario: &FullScenario,
+    scenario: &Scenario,
     options: &Options,
     deployment: &Deployment,
     on_event: RunEventSink<'_>,

@@ -14,7 +14,7 @@ use super::{Options, RunEvent, RunEventSink};
 use crate::deployment::Deployment;
 use crate::measure::ActionKind;
 use crate::plan::Population;
-use crate::scenario::{Additions, FullScenario, Scenario};
+use crate::scenario::Scenario;
 use crate::users::{TestUser, create_rooms};
 
 /// Concurrent initial connection attempts across all workers. More would only queue on the nodes until they time out.
@@ -33,7 +33,6 @@ pub struct Prepared {
     prefix: String,
     created_at: Instant,
     pub rooms: Vec<(RoomId, u64)>,
-    pub additions: Additions,
     pub audience: Audience,
     pub target_config: TargetConfig,
     pub settings: UserSettings,
@@ -47,7 +46,7 @@ pub(super) fn target_config(options: &Options, is_cluster: bool) -> TargetConfig
 }
 
 /// Creates the accounts and rooms that the plan assigns to each independent node. A cluster is set up through its first node.
-pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<Prepared> {
+pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<Prepared> {
     let population = Population::of(scenario);
     let target_config = target_config(options, deployment.is_cluster);
     let targets = target_config.build()?;
@@ -101,8 +100,7 @@ pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &De
     }
     let api_key = deployment.api_key.clone().filter(|_| scenario.needs_api_key());
     let settings = UserSettings { prose: scenario.has_action(ActionKind::uses_rest), api_key, ..UserSettings::default() };
-    let additions = scenario.additions.clone();
-    Ok(Prepared { prefix, created_at, additions, audience, target_config, settings, ..Prepared::existing(accounts, rooms, options) })
+    Ok(Prepared { prefix, created_at, audience, target_config, settings, ..Prepared::existing(accounts, rooms, options) })
 }
 
 impl Prepared {
@@ -115,7 +113,6 @@ impl Prepared {
             prefix: String::new(),
             created_at: Instant::now(),
             rooms,
-            additions: Additions::default(),
             audience: Audience::default(),
             target_config,
             settings: UserSettings { prose: true, ..UserSettings::default() },
@@ -147,7 +144,6 @@ impl Prepared {
         let accounts = (0..).zip(&self.accounts).filter(|(number, _)| number % workers == worker);
         Job {
             scenario: scenario.clone(),
-            additions: self.additions.clone(),
             audience: self.audience.clone(),
             worker,
             workers,

@@ -77,7 +77,7 @@ impl<'a> Connected<'a> {
             Fleet::start(worker_options, options.mode == "audience", job, |instruction| on_event(RunEvent::Instruction(instruction)));
         let mut fleet = options.stop.cancel_on_request(fleet).await?;
         prepared.release_accounts();
-        let first = prepared.additions.users_online(scenario).at(0) + prepared.additions.viewers_online(scenario, viewers).at(0);
+        let first = scenario.users_online().at(0) + scenario.viewers_online(viewers).at(0);
         options.stop.cancel_on_request(wait_until_connected(&mut fleet, first, on_event)).await?;
         Ok(Self {
             setup: Setup { scenario, options, prepared, started_us, clock, on_event },

@@ -108,8 +108,8 @@ impl Worker {
             let user = credentials.tokens.user;
             let device = credentials.device;
             let mut core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
-            let is_sdk = plan.persona(number).is_sdk();
-            core.sdk = is_sdk.then(|| Box::new(SdkTimers::new(rooms.len()).with_drafts(plan.persona(number).saves_drafts())));
+            let is_sdk = plan.persona(number).actions.sdk;
+            core.sdk = is_sdk.then(|| Box::new(SdkTimers::new(rooms.len()).with_drafts(plan.persona(number).actions.drafts)));
             core.shown = job.settings.show.unwrap_or(is_sdk).then(|| plan.first_shown_room(number)).flatten();
             core.backoff_max = job.settings.backoff_max.unwrap_or(core.backoff_max);
             User::new(core, targets.for_user(population, number), account)
@@ -120,7 +120,7 @@ impl Worker {
         Ok(Self {
             numbers: plan.users().collect(),
             users,
-            headcount: job.additions.users_online(&job.scenario),
+            headcount: job.scenario.users_online(),
             online: 0,
             joined: 0,
             viewers: Viewers::start(&job, targets)?,

@@ -199,7 +199,7 @@ nonsense"#;
             "name = \"x\"\n[population]\nusers = 4\n[[rooms]]\ncount = 1\nmembers = 4\n[[phase]]\nname = \"p\"\nduration = \"1s\"\n{}",
             stats().to_toml("ours")
         );
-        assert_eq!(super::super::Scenario::read(&text).unwrap().persona["ours"].actions["post"], 2.0);
+        assert_eq!(super::super::Scenario::read(&text).unwrap().persona["ours"].actions.weights["post"], 2.0);
     }
 
     fn persona(lines: &[String]) -> Result<String, String> {

@@ -11,7 +11,6 @@ macro_rules! built_in {
 
 built_in! { "quick", "storm", "jitter", "capacity", "chaos", "chaos-cluster", "chaos-database", "chaos-net", "kills", "rolling-restart", "cluster-storm", "soak", "big-room", "town", "user-memory", "product", "example", "live-event", "scale-out", }
 
-/// `None` also for `live-event`, which only `FullScenario` can read.
 pub fn built_in(name: &str) -> Option<Scenario> {
     // A test checks that all of them are valid.
     Scenario::read(built_in_text(name)?).ok()
@@ -28,12 +27,11 @@ pub(crate) fn built_in_names() -> Vec<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::FullScenario;
 
     #[test]
     fn built_in_scenarios_are_valid() {
         for (name, text) in BUILT_IN {
-            let scenario = FullScenario::read(text).unwrap_or_else(|errors| panic!("{name}: {}", errors[0]));
+            let scenario = Scenario::read(text).unwrap_or_else(|errors| panic!("{name}: {}", errors[0]));
             assert!(!scenario.description.is_empty(), "{name} has no description");
         }
     }
@@ -47,8 +45,8 @@ mod tests {
     #[test]
     fn built_in_scenarios_round_trip_through_toml() {
         for (name, text) in BUILT_IN {
-            let scenario = FullScenario::read(text).unwrap();
-            assert_eq!(FullScenario::read(&scenario.to_toml()).unwrap(), scenario, "{name}");
+            let scenario = Scenario::read(text).unwrap();
+            assert_eq!(Scenario::read(&scenario.to_toml()).unwrap(), scenario, "{name}");
         }
     }
 }

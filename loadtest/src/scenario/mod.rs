@@ -1,10 +1,11 @@
 //! Pure. The scenario file format: users, rooms, personas, phases and faults. `plan` derives each user's schedule from it.
 
 pub mod access_log;
-mod additions;
+mod actions;
 mod built_in;
 mod episodes;
 mod fault;
+mod headcount;
 mod log_time;
 mod position;
 mod span;
@@ -15,7 +16,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use additions::{Additions, FullScenario};
+pub use actions::Actions;
 pub use built_in::{BUILT_IN, built_in};
 pub(crate) use built_in::{built_in_names, built_in_text};
 pub(crate) use episodes::vary_faults;
@@ -103,6 +104,9 @@ pub struct Rooms {
     /// Popularity skew: the room of rank k has weight 1/k^zipf; 0 is uniform.
     #[serde(default)]
     pub zipf: f64,
+    /// Anonymous viewers of each room. They need an API key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewers: Option<u32>,
 }
 
 fn default_factor() -> f64 {
@@ -124,7 +128,8 @@ pub struct Persona {
     /// `sdk = 1` is not a weight: it makes the users send receipts, read markers and typing as the TypeScript SDK does.
     /// With `drafts = 1` they also save a draft after typing, and clear it with a post.
     #[serde(default)]
-    pub actions: BTreeMap<String, f64>,
+    #[schemars(with = "BTreeMap<String, f64>")]
+    pub actions: Actions,
     /// Post size including its tracking marker; at least 64.
     #[serde(default)]
     pub text_bytes: Bytes,
@@ -133,23 +138,10 @@ pub struct Persona {
     pub flaps: Option<Flaps>,
 }
 
-/// The switches in `Persona::actions`. `Persona` is released and cannot gain a field.
-const SDK_KEY: &str = "sdk";
-const DRAFTS_KEY: &str = "drafts";
-const SWITCHES: [&str; 2] = [SDK_KEY, DRAFTS_KEY];
-
 impl Persona {
-    pub(crate) fn is_sdk(&self) -> bool {
-        self.actions.get(SDK_KEY) == Some(&1.0)
-    }
-
-    pub(crate) fn saves_drafts(&self) -> bool {
-        self.actions.get(DRAFTS_KEY) == Some(&1.0)
-    }
-
     /// Each action's name and weight.
     pub(crate) fn weights(&self) -> impl Iterator<Item = (&str, f64)> {
-        self.actions.iter().map(|(name, weight)| (name.as_str(), *weight)).filter(|(name, _)| !SWITCHES.contains(name))
+        self.actions.weights.iter().map(|(name, weight)| (name.as_str(), *weight))
     }
 
     pub(crate) fn total_weight(&self) -> f64 {
@@ -214,6 +206,18 @@ pub struct Phase {
     /// Whether the phase counts towards results and thresholds.
     #[serde(default = "default_measured")]
     pub measured: bool,
+    /// Connected users at the start of the phase. By default, as many as before, or at first all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub users: Option<u32>,
+    /// Connected users at the end of the phase; the number changes linearly.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub users_to: Option<u32>,
+    /// Like `users`, for the viewers of all rooms together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewers: Option<u32>,
+    /// Like `users_to`, for the viewers of all rooms together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewers_to: Option<u32>,
 }
 
 /// The duration of the phases that precede the first measured one.
@@ -281,8 +285,12 @@ impl Scenario {
 
     /// Whether any persona performs an action of such a kind.
     pub(crate) fn has_action(&self, matches: impl Fn(ActionKind) -> bool) -> bool {
-        let actions = self.persona.values().flat_map(|persona| &persona.actions);
+        let actions = self.persona.values().flat_map(|persona| &persona.actions.weights);
         actions.filter(|(_, weight)| **weight > 0.0).filter_map(|(name, _)| ActionKind::of(name)).any(matches)
+    }
+
+    pub fn needs_api_key(&self) -> bool {
+        self.has_action(ActionKind::needs_api_key) || self.viewers().any(|viewers| viewers > 0)
     }
 
     /// The scenario for `count` copies of the users and rooms. They share no room, so they are planned like independent nodes.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::position::locate;
-use super::{DRAFTS_KEY, Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, SWITCHES, Scenario, Threshold};
+use super::{Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, Scenario, Threshold};
 use crate::measure::ActionKind;
 use crate::report::judge;
 use crate::run::text::MARKER_BYTES_MAX;
@@ -41,10 +41,6 @@ const TEXT_BYTES_MAX: u32 = 16 * 1024;
 /// Pairs of key and message.
 pub(super) type KeyErrors = Vec<(String, String)>;
 
-pub(super) fn locate_errors(errors: KeyErrors, text: &str) -> Vec<ScenarioError> {
-    errors.into_iter().map(|(key, message)| ScenarioError { line: locate(text, &key), key, message }).collect()
-}
-
 impl Scenario {
     pub(super) fn validate(&self, text: &str) -> Vec<ScenarioError> {
         let mut errors = KeyErrors::new();
@@ -66,7 +62,8 @@ impl Scenario {
         self.phase.iter().enumerate().for_each(|(n, phase)| phase.validate(&format!("phase.{n}"), &mut errors));
         self.fault.iter().enumerate().for_each(|(n, fault)| fault.validate(&format!("fault.{n}"), self.duration_us(), &mut errors));
         self.threshold.iter().enumerate().for_each(|(n, threshold)| threshold.validate(&format!("threshold.{n}"), &mut errors));
-        locate_errors(errors, text)
+        self.validate_headcount(&mut errors);
+        errors.into_iter().map(|(key, message)| ScenarioError { line: locate(text, &key), key, message }).collect()
     }
 }
 
@@ -75,9 +72,9 @@ fn is_weight(weight: f64) -> bool {
 }
 
 impl Rooms {
-    fn validate(&self, path: &str, people: &super::PopulationSpec, errors: &mut KeyErrors) {
-        let accounts = people.accounts() / people.nodes();
-        let nodes = people.nodes();
+    fn validate(&self, path: &str, population: &super::PopulationSpec, errors: &mut KeyErrors) {
+        let accounts = population.accounts() / population.nodes();
+        let nodes = population.nodes();
         if self.members == 0 || self.members > accounts {
             let per_node = if nodes > 1 { format!(" on each of {nodes} nodes") } else { String::new() };
             errors.push((format!("{path}.members"), format!("cannot choose {} members from {accounts} accounts{per_node}", self.members)));
@@ -96,13 +93,8 @@ impl Persona {
         if !is_weight(self.per_minute) || self.per_minute > PER_MINUTE_MAX {
             errors.push((format!("{path}.per_minute"), format!("the rate must be between 0 and {PER_MINUTE_MAX} per minute")));
         }
-        for key in SWITCHES {
-            if self.actions.get(key).is_some_and(|value| ![0.0, 1.0].contains(value)) {
-                errors.push((format!("{path}.actions.{key}"), "this is a switch, not a weight; use 1 or 0".into()));
-            }
-        }
-        if self.saves_drafts() && !(self.is_sdk() && self.actions.get(ActionKind::Typing.text()).is_some_and(|weight| *weight > 0.0)) {
-            errors.push((format!("{path}.actions.{DRAFTS_KEY}"), "drafts follow the SDK's typing; also set `sdk = 1` and `typing`".into()));
+        if self.actions.drafts && !(self.actions.sdk && self.actions.weights.get(ActionKind::Typing.text()).is_some_and(|weight| *weight > 0.0)) {
+            errors.push((format!("{path}.actions.drafts"), "drafts follow the SDK's typing; also set `sdk = 1` and `typing`".into()));
         }
         for (name, weight) in self.weights() {
             let is_known = ActionKind::of(name).is_some_and(|kind| PERSONA_ACTIONS.contains(&kind));
@@ -207,7 +199,7 @@ mod tests {
     #[test]
     fn sdk_is_a_switch_and_no_action() {
         assert!(errors_for("post = 1", "post = 1, drafts = 1").contains("`persona.a.actions.drafts`: drafts follow"));
-        assert!(errors_for("post = 1", "post = 1, sdk = 2").contains("`persona.a.actions.sdk`: this is a switch"));
+        assert!(errors_for("post = 1", "post = 1, sdk = 2").contains("`sdk` is a switch"));
         assert!(errors_for("post = 1", "sdk = 1").contains("has a rate but no actions"));
     }
 

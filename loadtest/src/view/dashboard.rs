@@ -6,13 +6,13 @@ use crate::measure::{ActionKind, Tally};
 use crate::plan::intended_per_second;
 use crate::report::{Fault, Moment};
 use crate::run::RunEvent;
-use crate::scenario::{FullScenario, PERSONA_ACTIONS};
+use crate::scenario::{PERSONA_ACTIONS, Scenario};
 
 pub const HISTORY_SECONDS_MAX: usize = 240;
 
 #[derive(Debug)]
 pub struct Dashboard {
-    scenario: FullScenario,
+    scenario: Scenario,
     pub stage: Stage,
     pub timeline: VecDeque<Moment>,
     /// Actions sent and actions scheduled in the last second.
@@ -34,9 +34,9 @@ pub enum Stage {
 }
 
 impl Dashboard {
-    pub fn of(scenario: impl Into<FullScenario>) -> Self {
+    pub fn of(scenario: &Scenario) -> Self {
         Self {
-            scenario: scenario.into(),
+            scenario: scenario.clone(),
             stage: Stage::Preparing { step: "preparing", done: 0, total: 0 },
             timeline: VecDeque::new(),
             sent: 0,
@@ -83,7 +83,7 @@ impl Dashboard {
     }
 
     pub fn planned_users(&self, at_s: f64) -> u32 {
-        self.scenario.additions.users_online(&self.scenario).at((at_s * 1e6) as u64)
+        self.scenario.users_online().at((at_s * 1e6) as u64)
     }
     pub fn name(&self) -> &str {
         &self.scenario.name

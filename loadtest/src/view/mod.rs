@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex};
 use anyhow::Result;
 
 use crate::run::{RunEvent, StopSignal};
-use crate::scenario::{FullScenario, Scenario};
+use crate::scenario::Scenario;
 use dashboard::Dashboard;
 use endpoint::Endpoint;
 pub(crate) use lines::LineLogger;
@@ -43,7 +43,7 @@ impl View {
     /// Fails if the `metrics` address cannot be bound.
     pub async fn open(scenario: &Scenario, stop: &StopSignal, metrics: Option<SocketAddr>) -> Result<Self> {
         let mut view = Self::plain(stop, metrics).await?;
-        view.go_live(&scenario.into(), stop, &[]);
+        view.go_live(scenario, stop, &[]);
         Ok(view)
     }
 
@@ -59,8 +59,8 @@ impl View {
     }
 
     /// Switches to the live screen, if the terminal supports it.
-    pub(crate) fn go_live(&mut self, scenario: &FullScenario, stop: &StopSignal, warnings: &[String]) {
-        let mut dashboard = Dashboard::of(scenario.clone());
+    pub(crate) fn go_live(&mut self, scenario: &Scenario, stop: &StopSignal, warnings: &[String]) {
+        let mut dashboard = Dashboard::of(scenario);
         dashboard.instruction = (!warnings.is_empty()).then(|| warnings.join("\n"));
         if is_terminal()
             && let Ok(live) = LiveScreen::open(dashboard, stop.clone())

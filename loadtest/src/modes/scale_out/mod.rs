@@ -113,7 +113,7 @@ impl Cluster {
             node_threads: Some(options.node_cpu.whole_cores()),
             ..node::Options::parse_from(["scale-out"])
         };
-        let session = Session::prepare(scenario.into(), "capacity", &node, &StopSignal::default(), |_| {}).await?;
+        let session = Session::prepare(scenario.clone(), "capacity", &node, &StopSignal::default(), |_| {}).await?;
         cgroups.attach(&session.targets.nodes.iter().map(MonitoredNode::pid).collect::<Vec<_>>())?;
         Ok(Self { nodes, users, copies: Copies::new(&session.scenario), session, cgroups })
     }

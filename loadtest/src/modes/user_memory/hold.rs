@@ -20,7 +20,7 @@ pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
     let kill = scenario.phase[last].clone();
     scenario.phase[last].duration = kill.duration.max(duration.min(KILL_PHASE_MAX));
     scenario.phase.push(Phase { name: "join".to_owned(), duration: kill.duration.max(duration.min(JOIN_PHASE_MAX)), ..kill });
-    scenario.phase.insert(last, Phase { name: "hold".to_owned(), duration, load: 1.0, load_to: None, measured: true });
+    scenario.phase.insert(last, Phase { name: "hold".to_owned(), duration, load: 1.0, load_to: None, measured: true, ..kill });
     for fault in &mut scenario.fault {
         fault.at = Span::from_us(fault.at.us() + duration.us());
     }

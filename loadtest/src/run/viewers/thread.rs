@@ -79,7 +79,7 @@ impl ViewerThread {
             let address = job.targets.sources.map(|first| source(first, job.scenario.population.users + number));
             pool.add(Viewer::new(number, room), number as usize, address);
         }
-        let headcount = job.additions.viewers_online(&job.scenario, all);
+        let headcount = job.scenario.viewers_online(all);
         let online = pool.viewers.partition_point(|viewer| viewer.number < headcount.at(0));
         (online..pool.viewers.len()).for_each(|index| pool.disconnect(index, None));
         Ok(Self {
