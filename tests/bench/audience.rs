@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use loadtest::audience::{self, FullReport, Options};
+use loadtest::audience::{self, Options, Report};
 use loadtest::process::{self, Process};
 use loadtest::report::{RunReport, Verdict};
 use serde_json::Value;
@@ -25,15 +25,15 @@ async fn the_audience_benchmark_accounts_for_every_delivery() {
 }
 
 /// The run itself fails unless every viewer has every message and the exact total.
-async fn like_and_post(nodes: usize, seconds: u64) -> FullReport {
+async fn like_and_post(nodes: usize, seconds: u64) -> Report {
     let mut options = Options::new(env!("CARGO_BIN_EXE_hubbub").into(), 120, 10.0, Duration::from_secs(seconds));
     options.likes = true;
     options.posters = 120;
     options.nodes = nodes;
     options.kill_owner = nodes > 1;
-    let report = audience::run_in_full(&options).await.unwrap();
+    let report = audience::run(&options).await.unwrap();
     let participation = report.participation.as_ref().unwrap();
-    assert_eq!((participation.likes, report.audience.hubbub.deliveries), (120, 120 * 10 * seconds), "{report}");
+    assert_eq!((participation.likes, report.hubbub.deliveries), (120, 120 * 10 * seconds), "{report}");
     assert!(participation.accepted_posts > 0 && participation.refused_posts > 0 && participation.private_messages > 0, "{report}");
     report
 }
@@ -41,14 +41,14 @@ async fn like_and_post(nodes: usize, seconds: u64) -> FullReport {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn viewers_who_like_and_post_get_exact_totals() {
     let report = like_and_post(1, 1).await;
-    assert_eq!(report.audience.hubbub.resumed, 0, "{report}");
+    assert_eq!(report.hubbub.resumed, 0, "{report}");
 }
 
 /// Half of the likes and of the host's messages are due after the kill. The node stays dead, so the survivors serve them all.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn likes_and_messages_are_served_while_the_owner_is_dead() {
     let report = like_and_post(3, 2).await;
-    assert!(report.audience.hubbub.resumed >= 30, "the killed node's viewers must move: {report}");
+    assert!(report.hubbub.resumed >= 30, "the killed node's viewers must move: {report}");
 }
 
 fn bench() -> Command {

@@ -110,7 +110,7 @@ async fn run_load(case: &Case, scenario: &Scenario, cluster: &Arc<LocalCluster>,
         std::fs::create_dir_all(&reports)?;
         std::fs::write(
             Path::new(&reports).join(format!("{}.html", case.name)),
-            loadtest::report::html::page_with(&report, &Default::default()),
+            loadtest::report::html::page(&report),
         )?;
     }
     Ok(report)

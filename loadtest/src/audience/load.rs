@@ -77,7 +77,7 @@ impl Load {
             integrity.wrong = 0;
         }
         let problem = integrity.violations.first().map(|violation| violation.description.as_str()).or(integrity.unfinished.as_deref());
-        ensure!(integrity.verdict_with(true) == Verdict::Green, "{}", problem.unwrap_or("a request was not answered"));
+        ensure!(integrity.verdict(true) == Verdict::Green, "{}", problem.unwrap_or("a request was not answered"));
         ensure!(integrity.refused == 0, "{} posts were refused", integrity.refused);
         Ok((tally, report.generator.cpu_percent * f64::from(report.generator.workers), connected))
     }

@@ -20,8 +20,7 @@ use clap::Parser;
 use tokio::time::{Instant, sleep};
 
 pub use counts::Count;
-pub use report::{FullReport, Participation};
-pub use report::{Measurement, Report};
+pub use report::{Measurement, Participation, Report};
 
 use centrifugo::Centrifugo;
 use hubbub::Room;
@@ -169,13 +168,8 @@ trait Broadcaster {
     }
 }
 
-/// Errors: a server could not start, or a viewer lacks a message, got one twice or got them out of order.
+/// Errors: a server could not start, or a viewer lacks a message, got one twice or got them out of order, or a total is wrong.
 pub async fn run(options: &Options) -> Result<Report> {
-    Ok(run_in_full(options).await?.audience)
-}
-
-/// Like [`run`], with the results of `likes`. A wrong total is an error too.
-pub async fn run_in_full(options: &Options) -> Result<FullReport> {
     options.validate()?;
     let (hubbub, participation) = run_on_hubbub(options).await?;
     let mut peer = None;
@@ -185,7 +179,7 @@ pub async fn run_in_full(options: &Options) -> Result<FullReport> {
         let name = server.name();
         peer = Some(measure(name, &mut server, &load, None, options).await.with_context(|| server.log_tail())?.0);
     }
-    Ok(FullReport { audience: Report::new(options, hubbub, peer), participation })
+    Ok(Report::new(options, hubbub, peer, participation))
 }
 
 async fn run_on_hubbub(options: &Options) -> Result<(Measurement, Option<Participation>)> {

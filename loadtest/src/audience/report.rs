@@ -108,10 +108,13 @@ pub struct Report {
     pub peer: Option<Measurement>,
     /// Hubbub's CPU time per delivery, divided by the peer's.
     pub cpu_ratio: Option<f64>,
+    /// The results of `likes`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub participation: Option<Participation>,
 }
 
 impl Report {
-    pub(super) fn new(options: &Options, hubbub: Measurement, peer: Option<Measurement>) -> Self {
+    pub(super) fn new(options: &Options, hubbub: Measurement, peer: Option<Measurement>, participation: Option<Participation>) -> Self {
         let cpu_ratio = peer.as_ref().map(|peer| hubbub.cpu_us_per_delivery / peer.cpu_us_per_delivery);
         Self {
             nodes: options.nodes,
@@ -121,6 +124,7 @@ impl Report {
             hubbub,
             peer,
             cpu_ratio,
+            participation,
         }
     }
 }
@@ -174,33 +178,6 @@ impl Participation {
     }
 }
 
-/// `Report` is released and cannot gain fields.
-#[derive(Clone, Debug, Serialize)]
-pub struct FullReport {
-    #[serde(flatten)]
-    pub audience: Report,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub participation: Option<Participation>,
-}
-
-impl Benchmark for FullReport {
-    fn metrics(&self) -> Vec<HeadlineMetric> {
-        let rows = self.participation.iter().flat_map(Participation::rows);
-        self.audience.metrics().into_iter().chain(rows.map(|(label, value)| HeadlineMetric::cost(label, value, ""))).collect()
-    }
-}
-
-impl fmt::Display for FullReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.audience)?;
-        let Some(participation) = &self.participation else { return Ok(()) };
-        write!(f, "{}", Table::of(participation.rows()).text("", |(label, _)| label).number("", |(_, value)| value))?;
-        let Participation { likes, accepted_posts, refused_posts, resent, .. } = participation;
-        writeln!(f, "The budget accepted {accepted_posts} posts and refused {refused_posts} attempts; {resent} requests were resent.")?;
-        writeln!(f, "All viewers and a late one counted exactly the {likes} acknowledged likes.")
-    }
-}
-
 /// A label and the value.
 type Row = (&'static str, fn(&Measurement) -> f64);
 
@@ -220,7 +197,8 @@ const ROWS: [Row; 10] = [
 impl Benchmark for Report {
     fn metrics(&self) -> Vec<HeadlineMetric> {
         let ratio = self.cpu_ratio.map(|ratio| HeadlineMetric::cost("CPU relative to the peer", ratio, "×"));
-        ROWS.iter().map(|(label, value)| HeadlineMetric::cost(*label, value(&self.hubbub), "")).chain(ratio).collect()
+        let likes = self.participation.iter().flat_map(Participation::rows).map(|(label, value)| HeadlineMetric::cost(label, value, ""));
+        ROWS.iter().map(|(label, value)| HeadlineMetric::cost(*label, value(&self.hubbub), "")).chain(ratio).chain(likes).collect()
     }
 }
 
@@ -241,6 +219,11 @@ impl fmt::Display for Report {
         for run in self.peer.iter().chain([&self.hubbub]).filter(|run| run.generator_cpu_percent > CPU_PERCENT_MAX) {
             writeln!(f, "The generator was saturated, so the latencies of {} are upper bounds.", run.server)?;
         }
-        writeln!(f, "All {audience} had every message once and in order ({resumed} resumed, {skipped} fetched a skipped range).")
+        writeln!(f, "All {audience} had every message once and in order ({resumed} resumed, {skipped} fetched a skipped range).")?;
+        let Some(participation) = &self.participation else { return Ok(()) };
+        write!(f, "{}", Table::of(participation.rows()).text("", |(label, _)| label).number("", |(_, value)| value))?;
+        let Participation { likes, accepted_posts, refused_posts, resent, .. } = participation;
+        writeln!(f, "The budget accepted {accepted_posts} posts and refused {refused_posts} attempts; {resent} requests were resent.")?;
+        writeln!(f, "All viewers and a late one counted exactly the {likes} acknowledged likes.")
     }
 }

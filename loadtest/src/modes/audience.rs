@@ -100,7 +100,7 @@ pub fn audience(command: &BenchmarkCommand<Options>) -> Result<u8> {
         return interruptible(async { Ok(check(counts, &benchmark).await) });
     }
     let code = command.run("audience", |options| {
-        let run = audience::run_in_full(&benchmark);
+        let run = audience::run(&benchmark);
         // With a running server, the benchmark handles signals itself, so that it can clean up.
         let report = if options.running.is_some() { process::runtime()?.block_on(run) } else { interruptible(run) };
         Ok((report?, Vec::new()))

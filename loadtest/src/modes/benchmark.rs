@@ -104,7 +104,7 @@ pub fn pin_generator() -> Result<Option<usize>> {
 mod tests {
     use super::*;
     use crate::load::{Measurement, Report};
-    use crate::report::file::ReportFile;
+    use crate::report::RunReport;
 
     #[derive(clap::Args)]
     struct NoOptions {}
@@ -114,7 +114,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("results.json");
         let command = BenchmarkCommand { options: NoOptions {}, json: Some(file.clone()) };
-        let written_code = || ReportFile::parse(&std::fs::read(&file).unwrap()).unwrap().run.exit_code;
+        let written_code = || RunReport::parse(&std::fs::read(&file).unwrap()).unwrap().exit_code;
         let run = |value: f64, exceeded: Vec<String>| {
             let metrics = vec![Measurement::new("delivery", value, "CPU µs", String::new())];
             command.run("test", |_| Ok((Report { machine: String::new(), changed: Vec::new(), metrics }, exceeded))).ok()

@@ -9,8 +9,7 @@ use super::session::Session;
 use crate::cluster::Database;
 use crate::consistency::Checker;
 use crate::report::diagnosis::Diagnosis;
-use crate::report::file::ReportFile;
-use crate::report::headline;
+use crate::report::{RunReport, headline};
 use crate::run::{self, Connected, RunEvent};
 use crate::scenario::{Fault, FaultKind, Scenario, Span, built_in, vary_faults};
 use crate::view::View;
@@ -56,7 +55,6 @@ fn scenario(options: &Options) -> Result<Scenario> {
     let mut written = built_in(name).context("the built-in scenario is invalid")?;
     let written_us = written.duration_us();
     let faults = std::mem::take(&mut written.fault);
-    anyhow::ensure!(written.has_fixed_population(), "`chaos` does not support `viewers` in rooms or `users` in phases; use `run`");
     let mut scenario = options.change.apply(written)?;
     scenario.fault = vary_faults(faults, written_us, scenario.duration_us(), scenario.seed);
     if node.database.is_configured() {
@@ -83,7 +81,7 @@ fn fit_to_database(faults: &mut Vec<Fault>, database: &Database) {
     }
 }
 
-async fn measure(session: &mut Session, mut view: View) -> Result<ReportFile> {
+async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
     session.begin().await?;
     let Session { scenario, targets, deployment, warnings } = &*session;
     let options = &targets.options;
@@ -102,7 +100,8 @@ async fn measure(session: &mut Session, mut view: View) -> Result<ReportFile> {
     run.scenario.toml = scenario.to_toml();
     run.metrics = headline::chaos(&run);
     checker.add_to(&mut run);
-    Ok(ReportFile { diagnosis: Diagnosis::new(&run, Vec::new(), warnings.clone()), run })
+    run.diagnosis = Diagnosis::new(&run, Vec::new(), warnings.clone());
+    Ok(run)
 }
 
 #[cfg(test)]

@@ -32,7 +32,7 @@ pub fn compare_reports(options: &Options) -> Result<u8> {
         }
         with => (options.runs.as_slice(), with),
     };
-    let read = |files: &[PathBuf]| files.iter().map(|file| Ok(report::read(file)?.run)).collect::<Result<Vec<RunReport>>>();
+    let read = |files: &[PathBuf]| files.iter().map(|file| report::read(file)).collect::<Result<Vec<RunReport>>>();
     let first = read(first)?;
     let second = read(second)?;
     let comparison = compare(&first, &second);
@@ -40,7 +40,7 @@ pub fn compare_reports(options: &Options) -> Result<u8> {
     let result = judge_comparison(&comparison, &first, &second, options.worse_max);
     if let Some(file) = &options.html {
         let exit_code = result.as_ref().map_or(Some(judge::RED), |code| options.worse_max.is_some().then_some(*code));
-        output::write(file, html::comparison_with(&comparison, &first, &second, exit_code).as_bytes())?;
+        output::write(file, html::comparison(&comparison, &first, &second, exit_code).as_bytes())?;
     }
     result
 }

@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::report::file::ReportFile;
-use crate::report::{html, screen, slow_time, summary};
+use crate::report::{RunReport, html, screen, slow_time, summary};
 use crate::scenario::Scenario;
 
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -43,7 +42,7 @@ pub enum Document {
 pub fn schema(document: Document) -> String {
     let schema = match document {
         Document::Scenario => schemars::schema_for!(Scenario),
-        Document::Run => schemars::schema_for!(ReportFile),
+        Document::Run => schemars::schema_for!(RunReport),
     };
     serde_json::to_string_pretty(&schema).unwrap_or_default()
 }
@@ -103,26 +102,24 @@ impl Options {
     }
 
     /// Prints the report, writes the requested files and returns the exit code.
-    pub fn finish(&self, report: impl Into<ReportFile>) -> Result<u8> {
-        let mut report: ReportFile = report.into();
+    pub fn finish(&self, mut report: RunReport) -> Result<u8> {
         // A command with several stages has described each.
-        if !report.run.metrics.iter().any(slow_time::is_condition) {
-            report.run.metrics.extend(crate::slow_time::all_metrics());
+        if !report.metrics.iter().any(slow_time::is_condition) {
+            report.metrics.extend(crate::slow_time::all_metrics());
         }
         // Another stage than the one that was judged may have saturated the machine.
-        report.run.certify();
-        let report @ ReportFile { run, diagnosis } = &report;
-        print(&if self.is_brief { summary::summary_with(run, diagnosis) } else { screen::screen_with(run, diagnosis) });
+        report.certify();
+        print(&if self.is_brief { summary::summary(&report) } else { screen::screen(&report) });
         if let Some(file) = &self.json {
             write(file, &report.to_json()?)?;
         }
         if let Some(file) = self.html_path() {
-            write(&file, html::page_with(run, diagnosis).as_bytes())?;
+            write(&file, html::page(&report).as_bytes())?;
             print(&format!("HTML report: {}\n", file.display()));
         } else if self.is_brief {
             print("Full results:  hubbub-bench quick --html FILE\n");
         }
-        Ok(run.exit_code)
+        Ok(report.exit_code)
     }
 }
 

@@ -81,7 +81,7 @@ fn on_one_core(options: &Options) -> Result<(realistic::Report, Vec<String>)> {
         drain: DRAIN,
     };
     let clients = if options.released_clients { Clients::Released } else { Clients::Current };
-    let report = interruptible(realistic::run_from(&benchmark, clients, options.from))?;
+    let report = interruptible(realistic::run(&benchmark, clients, options.from))?;
     let writes = report.writes_per_delivery_max();
     let mut exceeded =
         Vec::from_iter((options.steps > 0 && report.users_per_core.is_none()).then(|| "no capacity trial passed".to_owned()));

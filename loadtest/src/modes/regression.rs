@@ -14,7 +14,7 @@ pub struct Options {
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
     server: PathBuf,
     /// Run only these checks
-    #[arg(long, value_name = "CHECK", value_parser = regression::all_checks().map(|check| check.name).collect::<Vec<_>>())]
+    #[arg(long, value_name = "CHECK", value_parser = regression::CHECKS.into_iter().map(|check| check.name).collect::<Vec<_>>())]
     only: Vec<String>,
     #[command(flatten)]
     peers: peers::Options,
@@ -26,7 +26,7 @@ pub fn regression(options: &Options) -> Result<u8> {
     let is_selected = |check: &RegressionCheck| only.is_empty() || only.iter().any(|name| name == check.name);
     let mut passed = 0;
     let mut failed = 0;
-    for check in regression::all_checks().filter(is_selected) {
+    for check in regression::CHECKS.into_iter().filter(is_selected) {
         println!("{}: {}", check.name, check.guarantee);
         let result = check.run(&check_options);
         println!("{} {result}", check.name);

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 
 use super::output;
-use crate::report::file::ReportFile;
-use crate::report::{FORMAT, html, judge, screen};
+use crate::report::{FORMAT, RunReport, html, judge, screen};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -21,16 +20,16 @@ pub struct Options {
 }
 
 /// Reads a JSON report. Errors name the file and the problem.
-pub fn read(path: &Path) -> Result<ReportFile> {
+pub fn read(path: &Path) -> Result<RunReport> {
     let text = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let report = ReportFile::parse(&text).with_context(|| format!("{} is not a run report", path.display()))?;
-    ensure!(report.run.format == FORMAT, "{} has format {}, but this version reads {FORMAT}", path.display(), report.run.format);
+    let report = RunReport::parse(&text).with_context(|| format!("{} is not a run report", path.display()))?;
+    ensure!(report.format == FORMAT, "{} has format {}, but this version reads {FORMAT}", path.display(), report.format);
     Ok(report)
 }
 
 /// Returns exit code 0 if the file was written, regardless of the run's own result.
 pub fn report(options: &Options) -> Result<u8> {
-    let ReportFile { run, diagnosis } = read(&options.run)?;
+    let run = read(&options.run)?;
     if let Some(file) = &options.svg {
         let chart = html::scaling::chart(&run.metrics).with_context(|| format!("cannot draw {}", options.run.display()))?;
         output::write(file, chart.as_bytes())?;
@@ -38,8 +37,8 @@ pub fn report(options: &Options) -> Result<u8> {
         return Ok(judge::GREEN);
     }
     let file = options.html.clone().unwrap_or_else(|| options.run.with_extension("html"));
-    output::print(&screen::screen_with(&run, &diagnosis));
-    output::write(&file, html::page_with(&run, &diagnosis).as_bytes())?;
+    output::print(&screen::screen(&run));
+    output::write(&file, html::page(&run).as_bytes())?;
     println!("HTML report: {}", file.display());
     Ok(judge::GREEN)
 }

@@ -8,7 +8,6 @@ use tokio::sync::Notify;
 use super::session::Session;
 use super::{node, output};
 use crate::report::diagnosis::Diagnosis;
-use crate::report::file::ReportFile;
 use crate::report::{HeadlineMetric, RunReport};
 use crate::run::{self, RunEvent};
 use crate::scenario::{Scenario, Span, built_in, built_in_names, built_in_text};
@@ -129,13 +128,13 @@ pub async fn execute(
         () = stop.aborted() => Err(anyhow::anyhow!("aborted without a report")),
     };
     let code = report.and_then(|mut report| {
-        conclude(&mut report.run);
+        conclude(&mut report);
         output.finish(report)
     });
     session.close(code).await
 }
 
-async fn measure(session: &mut Session, mut view: View) -> Result<ReportFile> {
+async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
     session.begin().await?;
     let Session { scenario, targets, deployment, warnings } = &*session;
     view.go_live(scenario, &targets.options.stop, warnings);
@@ -148,5 +147,5 @@ async fn measure(session: &mut Session, mut view: View) -> Result<ReportFile> {
     };
     let (run, nodes) = session.sample(started.notified(), run::run_on(scenario, &targets.options, deployment, &on_event)).await;
     let run = run?;
-    Ok(ReportFile { diagnosis: Diagnosis::new(&run, nodes, warnings.clone()), run })
+    Ok(RunReport { diagnosis: Diagnosis::new(&run, nodes, warnings.clone()), ..run })
 }

@@ -12,7 +12,6 @@ use crate::cluster::CpuSnapshot;
 use crate::measure::ActionKind;
 use crate::process::{CpuCgroups, CpuQuota};
 use crate::report::diagnosis::Diagnosis;
-use crate::report::file::ReportFile;
 use crate::report::screen::{grouped, ms};
 use crate::report::search::{self, Step};
 use crate::report::{HeadlineMetric, Integrity, Phase, ReportedViolation, RunReport, Verdict, judge, slow_time};
@@ -36,7 +35,7 @@ pub struct Trial {
     /// What gave way, if the step failed.
     pub failure: Option<String>,
     /// `None` if the users could not all connect.
-    pub report: Option<ReportFile>,
+    pub report: Option<RunReport>,
 }
 
 impl Step for Trial {
@@ -122,13 +121,13 @@ async fn run_steps(
         }
         let trial = run_step(session, &mut copies, users / unit, cgroups, started_us, on_event).await;
         let trial = trial.with_context(|| format!("at {users} users"))?;
-        let latency = trial.report.as_ref().and_then(|report| report.run.action("deliver")?.from_intended.as_ref());
+        let latency = trial.report.as_ref().and_then(|report| report.action("deliver")?.from_intended.as_ref());
         let result = match (&trial.failure, latency) {
             (Some(failure), _) => format!("failed: {failure}"),
             (None, Some(latency)) => format!("passed, delivery p99 {} ms", ms(latency.p99_us)),
             (None, None) => "passed".to_owned(),
         };
-        let cpu = trial.report.as_ref().map(|report| describe_cpu(&report.run.metrics)).unwrap_or_default();
+        let cpu = trial.report.as_ref().map(|report| describe_cpu(&report.metrics)).unwrap_or_default();
         output::print(&format!("step {number}, {} users: {result}{cpu}\n", grouped(users.into())));
         trials.push(trial);
         if trials.iter().any(Trial::has_violation) {
@@ -199,7 +198,7 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
     }
     let diagnosis = Diagnosis::new(&run, nodes, session.warnings.clone());
     let failure = failure_reason(&run, scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(&run, machine_percent)));
-    Ok(Trial { users, failure, report: Some(ReportFile { run, diagnosis }) })
+    Ok(Trial { users, failure, report: Some(RunReport { diagnosis, ..run }) })
 }
 
 /// Formats figures in cores, and any of slow time, as the end of a step's line.
@@ -228,12 +227,12 @@ impl Trial {
 
     /// The first violations.
     pub fn violations(&self) -> &[ReportedViolation] {
-        self.report.as_ref().map_or(&[][..], |report| &report.run.integrity.violations[..])
+        self.report.as_ref().map_or(&[][..], |report| &report.integrity.violations[..])
     }
 
     /// Whether a guarantee was broken. Late deliveries and failed REST actions only show overload.
     pub fn has_violation(&self) -> bool {
-        self.report.as_ref().is_some_and(|ReportFile { run, .. }| {
+        self.report.as_ref().is_some_and(|run| {
             let Integrity { lost, duplicated, reordered, unauthorised, wrong, .. } = run.integrity;
             let actions = run.phases.iter().flat_map(|phase| &phase.actions);
             let rest_actions = actions.filter(|action| ActionKind::of(&action.name).is_some_and(ActionKind::uses_rest));
@@ -256,10 +255,10 @@ fn finish(trials: &[Trial], unit: u32, output: &output::Options) -> Result<u8> {
         (None, Some(trial)) => (passed, judge::GREEN, format!("User limit: {}. {beyond}", users(trial))),
         (None, None) => (failed, judge::THRESHOLD_MISSED, format!("No step passed. {beyond}")),
     };
-    if let Some(Trial { users, report: Some(ReportFile { run, diagnosis }), .. }) = shown {
+    if let Some(Trial { users, report: Some(run), .. }) = shown {
         let limit = HeadlineMetric::gain("user limit", f64::from(*users), "users").with_detail(format!("within the thresholds. {beyond}"));
         let metrics = (exit_code == judge::GREEN).then_some(limit).into_iter().chain(run.metrics.iter().cloned()).collect();
-        output.finish(ReportFile { run: RunReport { exit_code, metrics, ..run.clone() }, diagnosis: diagnosis.clone() })?;
+        output.finish(RunReport { exit_code, metrics, ..run.clone() })?;
     }
     output::print(&format!("\n{conclusion}\n"));
     Ok(exit_code)
@@ -282,7 +281,7 @@ mod tests {
         let has_violation = |integrity: Integrity| {
             let actions = vec![Action { name: "search".to_owned(), refused: 2, ..Action::default() }];
             let run = RunReport { integrity, phases: vec![Phase { actions, ..Phase::default() }], ..RunReport::default() };
-            Trial { users: 1, failure: None, report: Some(ReportFile::from(&run)) }.has_violation()
+            Trial { users: 1, failure: None, report: Some(run) }.has_violation()
         };
         assert!(!has_violation(Integrity { due: 9, unknown: 3, wrong: 2, ..Integrity::default() }));
         assert!(has_violation(Integrity { wrong: 3, ..Integrity::default() }));

@@ -64,18 +64,10 @@ pub enum Clients {
     Released,
 }
 
-/// Like [`run_with`], with current clients.
-pub async fn run(options: &Options) -> Result<Report> {
-    run_with(options, Clients::Current).await
-}
-
 /// Errors: a trial could not run, a delivery was wrong, or a feature did not do its work.
-pub async fn run_with(options: &Options, clients: Clients) -> Result<Report> {
-    run_from(options, clients, None).await
-}
-
+///
 /// Without `first_users`, the cost trial with all features sizes the first capacity trial.
-pub(crate) async fn run_from(options: &Options, clients: Clients, first_users: Option<u32>) -> Result<Report> {
+pub async fn run(options: &Options, clients: Clients, first_users: Option<u32>) -> Result<Report> {
     let started = Instant::now();
     let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX);
     let users_max = files.saturating_sub(FILES_RESERVED) / capacity::USERS_STEP * capacity::USERS_STEP;

@@ -40,7 +40,17 @@ pub struct RegressionCheck {
 }
 
 /// The checks in run order. The last one pins this process to one CPU.
-pub const CHECKS: [RegressionCheck; 4] = [
+pub const CHECKS: [RegressionCheck; 6] = [
+    RegressionCheck {
+        name: "counts",
+        guarantee: "the work per post and per connection, on a node and in a cluster, and idle wake-ups are within their limits",
+        check: counts::check,
+    },
+    RegressionCheck {
+        name: "instructions",
+        guarantee: "instructions per post and per connection are within their limits",
+        check: counts::check_instructions,
+    },
     RegressionCheck { name: "idle", guarantee: "an idle user costs at most 500 bytes of heap, at 5,000 users", check: idle::check },
     RegressionCheck {
         name: "storm",
@@ -54,25 +64,6 @@ pub const CHECKS: [RegressionCheck; 4] = [
         check: delivery::check,
     },
 ];
-
-/// These are separate because the length of `CHECKS` is part of its released type.
-const COUNT_CHECKS: [RegressionCheck; 2] = [
-    RegressionCheck {
-        name: "counts",
-        guarantee: "the work per post and per connection, on a node and in a cluster, and idle wake-ups are within their limits",
-        check: counts::check,
-    },
-    RegressionCheck {
-        name: "instructions",
-        guarantee: "instructions per post and per connection are within their limits",
-        check: counts::check_instructions,
-    },
-];
-
-/// Every check, in run order.
-pub fn all_checks() -> impl Iterator<Item = RegressionCheck> {
-    COUNT_CHECKS.into_iter().chain(CHECKS)
-}
 
 #[derive(Clone, Debug)]
 pub struct CheckResult {
@@ -139,8 +130,8 @@ mod tests {
 
     #[test]
     fn every_check_has_a_unique_name_and_a_guarantee() {
-        for check in all_checks() {
-            assert_eq!(all_checks().filter(|other| other.name == check.name).count(), 1);
+        for check in CHECKS.into_iter() {
+            assert_eq!(CHECKS.into_iter().filter(|other| other.name == check.name).count(), 1);
             assert!(!check.guarantee.is_empty());
         }
     }

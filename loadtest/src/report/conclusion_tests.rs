@@ -19,15 +19,15 @@ fn judged(limit_ms: f64, change: impl FnOnce(&mut RunReport)) -> RunReport {
         ..RunReport::default()
     };
     change(&mut report);
-    report.judge_with(&[Threshold { of: "post.intended.p95_ms".into(), at_most: Some(limit_ms), at_least: None }], true);
+    report.judge(&[Threshold { of: "post.intended.p95_ms".into(), at_most: Some(limit_ms), at_least: None }], true);
     report
 }
 
 fn outputs(report: &RunReport) -> [String; 3] {
     [
         screen::screen(report),
-        summary::summary_with(report, &Diagnosis::default()).replace('\n', " "),
-        html::page_with(report, &Diagnosis::default()),
+        summary::summary(report).replace('\n', " "),
+        html::page(report),
     ]
 }
 
@@ -72,7 +72,7 @@ fn every_output_has_the_word_and_the_colour_of_the_exit_code() {
 fn a_benchmark_that_exceeded_a_limit_is_not_green() {
     let metrics = vec![HeadlineMetric::cost("pause", 9.0, "s")];
     let report = RunReport { verdict: Verdict::Green, exit_code: judge::THRESHOLD_MISSED, metrics, ..RunReport::default() };
-    assert!(html::page_with(&report, &Diagnosis::default()).contains("<header class=\"red\">"));
+    assert!(html::page(&report).contains("<header class=\"red\">"));
     for text in outputs(&report) {
         assert!(text.contains("THRESHOLD MISSED") && !text.contains("GREEN"), "{text}");
     }
@@ -101,9 +101,9 @@ fn a_saturated_machine_in_slow_time_is_a_limit_and_certifies_nothing() {
     let report = judged(1.0, |report| report.metrics = slow_time::metrics(4, 2, load));
     assert_eq!((report.exit_code, report.generator.certified), (judge::NOT_CERTIFIED, false));
     let node = NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples: vec![NodeSample::default(); 5] };
-    let diagnosis = Diagnosis::new(&report, vec![node], Vec::new());
-    for text in [screen::screen_with(&report, &diagnosis), html::page_with(&report, &diagnosis), diagnosis.cause(&report, 0.0)] {
+    let report = RunReport { diagnosis: Diagnosis::new(&report, vec![node], Vec::new()), ..report };
+    for text in [screen::screen(&report), html::page(&report), report.diagnosis.cause(&report, 0.0)] {
         assert!(text.contains("the real machine") && !text.contains("No monitored resource"), "{text}");
     }
-    assert!(summary::throughput_with(&report, &Diagnosis::default()).unwrap().ends_with("all cores were busy"));
+    assert!(summary::throughput(&report).unwrap().ends_with("all cores were busy"));
 }

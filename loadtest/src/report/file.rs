@@ -1,30 +1,13 @@
 //! The JSON file that every benchmark writes, and that `report` and `compare` read.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::diagnosis::Diagnosis;
 use super::table::Table;
 use super::{FORMAT, HeadlineMetric, Machine, RunReport, ScenarioEcho, Verdict};
 use crate::measure::Latencies;
 
-#[derive(Debug, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "RunReport")]
-pub struct ReportFile {
-    #[serde(flatten)]
-    pub run: RunReport,
-    #[serde(default)]
-    pub diagnosis: Diagnosis,
-}
-
-impl From<&RunReport> for ReportFile {
-    fn from(run: &RunReport) -> Self {
-        Self { run: run.clone(), diagnosis: Diagnosis::default() }
-    }
-}
-
-impl ReportFile {
+impl RunReport {
     pub fn parse(json: &[u8]) -> serde_json::Result<Self> {
         let mut value: Value = serde_json::from_slice(json)?;
         // `components` and `peers` were released with a sentence in this field.
@@ -35,7 +18,7 @@ impl ReportFile {
     }
 
     pub fn to_json(&self) -> serde_json::Result<Vec<u8>> {
-        if self.run.integrity.unfinished.is_none() {
+        if self.integrity.unfinished.is_none() {
             return serde_json::to_vec_pretty(self);
         }
         // Releases up to 0.5.0 judged an unfinished run, so programs expect the key there.
@@ -121,9 +104,9 @@ mod tests {
         for (unfinished, met) in [(None, None), (Some("the node hangs".to_owned()), Some(&Value::Null))] {
             let mut run = RunReport { thresholds: vec![Default::default()], ..RunReport::default() };
             run.integrity.unfinished = unfinished;
-            let json = ReportFile::from(&run).to_json().unwrap();
+            let json = run.to_json().unwrap();
             assert_eq!(serde_json::from_slice::<Value>(&json).unwrap()["thresholds"][0].get("met"), met);
-            assert_eq!(ReportFile::parse(&json).unwrap().run, run);
+            assert_eq!(RunReport::parse(&json).unwrap(), run);
         }
     }
 
@@ -135,12 +118,12 @@ mod tests {
             let json =
                 Report { machine: "2 cores".into(), changed: vec!["a.b=1".into()], metrics: metrics.into() }.to_report("components", 0, 0);
             assert_eq!((&json["machine"], &json["changed"]), (&json!("2 cores"), &json!(["a.b=1"])));
-            vec![ReportFile::parse(json.to_string().as_bytes()).unwrap().run; 4]
+            vec![RunReport::parse(json.to_string().as_bytes()).unwrap(); 4]
         };
         let comparison = compare(&runs(1.0), &runs(2.0));
         assert_eq!(comparison.rows.iter().map(|row| row.change).collect::<Vec<_>>(), [Change::Better, Change::Worse]);
         assert!(comparison.caveats.is_empty(), "{comparison}");
-        for text in [screen::screen(&runs(7.25)[0]), html::page_with(&runs(7.25)[0], &Default::default())] {
+        for text in [screen::screen(&runs(7.25)[0]), html::page(&runs(7.25)[0])] {
             assert!(text.contains("7.25") && !text.contains("expected"), "{text}");
         }
     }

@@ -23,7 +23,7 @@ pub const CERTIFICATION_RULE: &str = "a run is certified when its busiest worker
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Metric {
     PerSecond(ActionKind),
-    /// The statistic `at` of the latency of the action `deed`.
+    /// The statistic `at` of the latency of `action`.
     Latency {
         action: ActionKind,
         from_intended: bool,
@@ -35,6 +35,7 @@ pub enum Metric {
 pub enum Statistic {
     P50,
     P90,
+    P95,
     P99,
     P999,
     Max,
@@ -62,7 +63,7 @@ impl Metric {
     pub fn value(&self, actions: &[Action]) -> Option<f64> {
         match self {
             Self::PerSecond(kind) => Some(find_action(actions, *kind)?.per_second),
-            Self::Latency { at: statistic, .. } => Some(statistic.ms(self.latency(actions)?)),
+            Self::Latency { at: statistic, .. } => statistic.ms(self.latency(actions)?),
         }
     }
 
@@ -78,7 +79,7 @@ fn find_action(actions: &[Action], kind: ActionKind) -> Option<&Action> {
 }
 
 impl Latency {
-    /// The released format has no field for it. `None` if the histogram is damaged.
+    /// A report has no field for it. `None` if the histogram is damaged.
     pub(crate) fn p95_us(&self) -> Option<u64> {
         Some(Latencies::from_hdr(&self.hdr)?.at(0.95))
     }
@@ -101,11 +102,6 @@ pub(crate) fn measure(name: &str, actions: &[Action]) -> Result<Option<f64>, Str
         let renamed = action.map(|action| Action { name: "deliver".to_owned(), ..action.clone() });
         return measure(&format!("deliver.{statistic}"), renamed.as_slice()).map_err(|_| unknown_metric(name));
     }
-    // `Statistic` is released and cannot gain a variant.
-    if let Some(latency) = name.strip_suffix(".p95_ms") {
-        let metric = Metric::parse(&format!("{latency}.p99_ms")).map_err(|_| unknown_metric(name))?;
-        return Ok(metric.latency(actions).and_then(Latency::p95_us).map(|us| us as f64 / 1000.0));
-    }
     let Some((subject, rate @ ("error_percent" | "refused_percent"))) = name.split_once('.') else {
         return Ok(Metric::parse(name)?.value(actions));
     };
@@ -126,6 +122,7 @@ impl Statistic {
         Some(match text {
             "p50" => Self::P50,
             "p90" => Self::P90,
+            "p95" => Self::P95,
             "p99" => Self::P99,
             "p999" => Self::P999,
             "max" => Self::Max,
@@ -134,16 +131,17 @@ impl Statistic {
         })
     }
 
-    fn ms(self, latency: &Latency) -> f64 {
+    fn ms(self, latency: &Latency) -> Option<f64> {
         let us = match self {
             Self::P50 => latency.p50_us,
             Self::P90 => latency.p90_us,
+            Self::P95 => latency.p95_us()?,
             Self::P99 => latency.p99_us,
             Self::P999 => latency.p999_us,
             Self::Max => latency.max_us,
-            Self::Mean => return latency.mean_us / 1000.0,
+            Self::Mean => return Some(latency.mean_us / 1000.0),
         };
-        us as f64 / 1000.0
+        Some(us as f64 / 1000.0)
     }
 }
 
@@ -208,7 +206,7 @@ pub fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Op
 
 impl Integrity {
     /// `is_history_clean` is the history checker's result, and true if it did not run.
-    pub(crate) fn verdict_with(&self, is_history_clean: bool) -> Verdict {
+    pub(crate) fn verdict(&self, is_history_clean: bool) -> Verdict {
         let is_complete = self.delivered == self.due && self.unknown == 0 && self.rooms_audited == self.rooms;
         if self.unfinished.is_none() && self.violations() == 0 && is_complete && is_history_clean { Verdict::Green } else { Verdict::Red }
     }
@@ -221,7 +219,7 @@ fn is_work(action: &Action) -> bool {
 
 impl RunReport {
     /// Sets the certification, threshold results, verdict and exit code from the measurements.
-    pub(crate) fn judge_with(&mut self, limits: &[scenario::Threshold], is_history_clean: bool) {
+    pub(crate) fn judge(&mut self, limits: &[scenario::Threshold], is_history_clean: bool) {
         self.certify();
         if self.integrity.unfinished.is_none() && !self.has_work() {
             self.integrity.unfinished = Some(self.describe_idleness());
@@ -230,7 +228,7 @@ impl RunReport {
         if !self.judges_thresholds() {
             self.thresholds.iter_mut().for_each(|threshold| threshold.met = None);
         }
-        self.verdict = self.integrity.verdict_with(is_history_clean);
+        self.verdict = self.integrity.verdict(is_history_clean);
         self.exit_code = self.exit_code();
     }
 

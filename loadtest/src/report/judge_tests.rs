@@ -26,7 +26,7 @@ fn threshold(of: &str, at_most: Option<f64>, at_least: Option<f64>) -> scenario:
 }
 
 fn exit_code(mut report: RunReport, thresholds: &[scenario::Threshold]) -> u8 {
-    report.judge_with(thresholds, true);
+    report.judge(thresholds, true);
     report.exit_code
 }
 
@@ -46,7 +46,7 @@ fn missed_or_unsampled_threshold_exits_with_99() {
 fn interrupted_run_neither_meets_nor_misses_its_thresholds() {
     let mut stopped = RunReport { stopped_s: Some(10.0), ..report(9_000, 100, 50.0) };
     assert_eq!(exit_code(stopped.clone(), &[]), GREEN);
-    stopped.judge_with(&[threshold("post.intended.p99_ms", Some(10.0), None), threshold("page.per_second", None, Some(1.0))], true);
+    stopped.judge(&[threshold("post.intended.p99_ms", Some(10.0), None), threshold("page.per_second", None, Some(1.0))], true);
     assert_eq!((stopped.verdict, stopped.exit_code), (Verdict::Green, RED));
     assert_eq!(stopped.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>(), [None, None]);
 }
@@ -75,7 +75,7 @@ fn the_checkers_result_decides_and_not_its_output() {
     for (output, is_history_clean, exit_code) in [("  a message says \"every rule holds\"", false, RED), ("no violations", true, GREEN)] {
         let mut report = report(1_000, 100, 50.0);
         report.integrity.checker = Some(output.into());
-        report.judge_with(&[], is_history_clean);
+        report.judge(&[], is_history_clean);
         assert_eq!(report.exit_code, exit_code, "{output}");
     }
 }
@@ -161,6 +161,6 @@ fn unfinished_or_idle_run_fails() {
     tally.of_mut(ActionKind::Post).started = 5;
     tally.of_mut(ActionKind::Post).refused = 5;
     let mut refused = RunReport { actions: tally.actions(1.0), ..idle };
-    refused.judge_with(&[], true);
+    refused.judge(&[], true);
     assert!(refused.exit_code == RED && refused.integrity.unfinished.unwrap().contains("5 started, 5 refused"));
 }

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::diagnosis::Diagnosis;
+
 /// The format version. It is raised when a field changes its meaning.
 pub const FORMAT: u32 = 1;
 
@@ -42,6 +44,8 @@ pub struct RunReport {
     pub thresholds: Vec<Threshold>,
     #[serde(rename = "figures")]
     pub metrics: Vec<HeadlineMetric>,
+    #[serde(default)]
+    pub diagnosis: Diagnosis,
 }
 
 /// Green: every acknowledged message was delivered once, in order, to exactly the authorised recipients.

@@ -3,7 +3,6 @@
 use std::fmt::Display;
 
 use super::conclusion::Conclusion;
-use super::diagnosis::Diagnosis;
 use super::sections::{self, Page};
 use super::table::Table;
 use super::{HeadlineMetric, RunReport, summary};
@@ -40,20 +39,16 @@ pub(crate) fn counted(count: impl Display, noun: &str) -> String {
 }
 
 pub fn screen(report: &RunReport) -> String {
-    screen_with(report, &Diagnosis::default())
-}
-
-pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let metrics = HeadlineMetric::table(&report.metrics);
     let has_passed = Conclusion::of(report) == Conclusion::Passed;
     if report.has_only_metrics() {
-        return if has_passed { metrics.to_string() } else { format!("{metrics}{}\n", summary::sentence_with(report, diagnosis)) };
+        return if has_passed { metrics.to_string() } else { format!("{metrics}{}\n", summary::sentence(report)) };
     }
     let mut out = String::new();
     sections::environment(report, &mut out);
     sections::latencies(report, &mut out);
     sections::nodes(report, &mut out);
-    sections::diagnosis(report, diagnosis, &mut out);
+    sections::diagnosis(report, &mut out);
     sections::generator(report, &mut out);
     sections::integrity(&report.integrity, &mut out);
     sections::violations(&report.integrity, VIOLATIONS_MAX).iter().for_each(|violation| out.paragraph("", violation));
@@ -64,7 +59,7 @@ pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     if has_passed {
         out.paragraph("", "GREEN: every acknowledged message was delivered once and in order");
     } else {
-        out.paragraph("", summary::sentence_with(report, diagnosis));
+        out.paragraph("", summary::sentence(report));
     }
     out
 }

@@ -3,7 +3,6 @@
 use std::fmt::Display;
 
 use super::conclusion::Conclusion;
-use super::diagnosis::Diagnosis;
 use super::screen::{counted, grouped, ms};
 use super::table::Table;
 use super::{Integrity, Latency, Phase, RunReport, Threshold, slow_time};
@@ -67,12 +66,12 @@ pub fn notes(report: &RunReport, out: &mut impl Page) {
     }
 }
 
-pub fn diagnosis(report: &RunReport, diagnosis: &Diagnosis, out: &mut impl Page) {
-    let findings = diagnosis.findings(report);
+pub fn diagnosis(report: &RunReport, out: &mut impl Page) {
+    let findings = report.diagnosis.findings(report);
     if !findings.is_empty() {
         out.heading("What limits the run");
         findings.iter().for_each(|finding| out.paragraph("", finding));
-        out.table(&diagnosis.table());
+        out.table(&report.diagnosis.table());
     }
 }
 

@@ -3,7 +3,6 @@
 use std::fmt::Write;
 
 use super::conclusion::Conclusion;
-use super::diagnosis::Diagnosis;
 use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::table::Table;
@@ -13,19 +12,19 @@ const LINE_WIDTH: usize = 80;
 /// The number of violations that the summary lists.
 const VIOLATIONS_MAX: usize = 3;
 
-pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
-    let mut text = wrap(&sentence_with(report, diagnosis));
+pub(crate) fn summary(report: &RunReport) -> String {
+    let mut text = wrap(&sentence(report));
     text.extend(slow_time::note(&report.metrics).map(|note| wrap(&note)));
-    text.extend(diagnosis.warnings.iter().map(|warning| wrap(&format!("Warning: {warning}."))));
+    text.extend(report.diagnosis.warnings.iter().map(|warning| wrap(&format!("Warning: {warning}."))));
     writeln!(text).ok();
     write_details(report, &mut text).ok();
     text
 }
 
 /// Returns the conclusion and its reason or, for a passing run, the throughput, the latency and whether the node reached its limit.
-pub(crate) fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
+pub(crate) fn sentence(report: &RunReport) -> String {
     let conclusion = Conclusion::of(report);
-    match (conclusion, throughput_with(report, diagnosis)) {
+    match (conclusion, throughput(report)) {
         (Conclusion::Passed, Some(throughput)) => format!("GREEN: integrity checks passed at {throughput}."),
         (Conclusion::Passed, None) => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
         _ => format!("{}: {}.", conclusion.title(), failure_reason(report)),
@@ -58,11 +57,11 @@ fn missed_thresholds(report: &RunReport) -> String {
 }
 
 /// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
-pub(crate) fn throughput_with(report: &RunReport, diagnosis: &Diagnosis) -> Option<String> {
+pub(crate) fn throughput(report: &RunReport) -> Option<String> {
     let post = report.action("post")?;
     let deliver = report.action("deliver")?;
     let latency = deliver.from_intended.as_ref()?;
-    let limit = diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
+    let limit = report.diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
     // Latencies include harness lag, so in an uncertified run they are an upper bound.
     let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
     let posts = rate(post.per_second);

@@ -33,11 +33,11 @@ fn assert_fits_screen(text: &str) {
 
 #[test]
 fn summary_states_verdict_throughput_and_limit() {
-    let actual = sentence_with(&report(), &Diagnosis::default());
+    let actual = sentence(&report());
     let expected = "GREEN: integrity checks passed at 100 messages and 2,000 deliveries per second, delivery p99 5.94 ms; \
                     this is the offered load, not the node's limit.";
     assert_eq!(actual, expected);
-    let output = summary_with(&report(), &Diagnosis::default());
+    let output = summary(&report());
     assert_fits_screen(&output);
     for text in ["measured for 30 s", "Over 47 s, 81,234 deliveries were expected", "200 connections resumed", "10 % of one core"] {
         assert!(output.contains(text), "no {text} in\n{output}");
@@ -53,16 +53,16 @@ fn failed_run_lists_violations_and_fits_the_screen() {
         ReportedViolation { kind: ViolationKind::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), description };
     (red.integrity.lost, red.integrity.violations) = (1_200, vec![violation; 20]);
     red.integrity.delivered -= 1_200;
-    let output = summary_with(&red, &Diagnosis::default());
+    let output = summary(&red);
     assert_fits_screen(&output);
     assert!(output.starts_with("RED: integrity check failed: 1,200 lost,") && output.contains("user 7 never got seq 41"), "{output}");
     red.integrity.unfinished = Some("the node ended".into());
-    assert!(summary_with(&red, &Diagnosis::default()).starts_with("RED: verification did not finish: the node ended"));
+    assert!(summary(&red).starts_with("RED: verification did not finish: the node ended"));
 }
 
 #[test]
 fn run_stopped_before_measurement_has_a_summary() {
     let early = RunReport { verdict: Verdict::Green, stopped_s: Some(2.0), ..RunReport::default() };
-    let output = summary_with(&early, &Diagnosis::default());
+    let output = summary(&early);
     assert!(output.contains("nothing was posted") && output.contains("interrupted after 2 s"), "{output}");
 }

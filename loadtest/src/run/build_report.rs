@@ -56,6 +56,7 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         slices,
         integrity,
         thresholds: Vec::new(),
+        diagnosis: Default::default(),
         metrics: Vec::new(),
     }
 }

@@ -123,7 +123,7 @@ impl<'a> Loaded<'a> {
         let setup = &connected.setup;
         report.server.version = server_version(setup.options, &setup.prepared).await?;
         report.elapsed_s = setup.clock.now_us() as f64 / 1e6;
-        report.judge_with(&setup.scenario.threshold, true);
+        report.judge(&setup.scenario.threshold, true);
         // The verdict needs only the sample of rooms.
         report.integrity.rooms = setup.prepared.rooms.len() as u64;
         Ok((report, connected))
@@ -177,7 +177,7 @@ impl<'a> Loaded<'a> {
                 is_history_clean = verdict.is_clean();
             }
             report.elapsed_s = clock.now_us() as f64 / 1e6;
-            report.judge_with(&scenario.threshold, is_history_clean);
+            report.judge(&scenario.threshold, is_history_clean);
             Ok(report)
         })
         .await

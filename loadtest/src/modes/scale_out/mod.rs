@@ -86,7 +86,7 @@ impl Options {
     fn scenario(&self) -> Result<Scenario> {
         let mut scenario = built_in("scale-out").context("the built-in scenario is invalid")?;
         scenario.phase[0].duration = self.warm_up.unwrap_or(scenario.phase[0].duration);
-        ScenarioOverrides { lasts: self.duration, load: self.load, ..ScenarioOverrides::default() }.apply(scenario)
+        ScenarioOverrides { duration: self.duration, load: self.load, ..ScenarioOverrides::default() }.apply(scenario)
     }
 }
 

@@ -41,7 +41,7 @@ pub struct Row {
 impl Row {
     pub fn new(round: u32, nodes: u32, trial: &Trial) -> Self {
         let empty = RunReport::default();
-        let run = trial.report.as_ref().map_or(&empty, |report| &report.run);
+        let run = trial.report.as_ref().unwrap_or(&empty);
         let metric = |name: &str| run.metrics.iter().find(|metric| metric.name == name).map_or(0.0, |metric| metric.value);
         let latency = run.action("deliver").and_then(|deliver| deliver.from_intended.as_ref());
         Self {

@@ -26,7 +26,6 @@ use crate::peers::usage::process_resident_bytes;
 use crate::process::{self, CpuCgroups, CpuQuota};
 use crate::realistic;
 use crate::report::HeadlineMetric;
-use crate::report::file::ReportFile;
 use crate::run::{self, Connected, Disconnects, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
 use crate::scenario::{Scenario, Span};
 use crate::slow_time;
@@ -150,7 +149,7 @@ pub async fn execute(
     };
     failure.into_iter().for_each(|reason| results.fail(reason));
     drop(view);
-    output.finish(&results.report().with_context(|| monitor.to_string())?)
+    output.finish(results.report().with_context(|| monitor.to_string())?)
 }
 
 fn resident_bytes(nodes: &[MonitoredNode]) -> u64 {
@@ -335,7 +334,7 @@ impl Run<'_> {
         self.check_nodes(name != "hold", results).await;
         self.print(results.add_stage(name, reports, usage, own, self.monitor.to_string()));
         if let (Some(file), Ok(report)) = (self.json, results.report()) {
-            output::write_json(file, &ReportFile::from(&report)).unwrap_or_else(|error| self.print(format!("{error:#}")));
+            output::write_json(file, &report).unwrap_or_else(|error| self.print(format!("{error:#}")));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use super::axis::{Axis, Scale, format_compact};
 use super::chart::{Chart, SERIES_COLOURS, Series, downsample};
 use super::markup::Markup;
 use crate::measure::Samples;
-use crate::report::diagnosis::{Diagnosis, NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
+use crate::report::diagnosis::{NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
 use crate::report::{Moment, RunReport, SecondLatency, judge};
 
 /// The actions in the percentile chart, most important first. It shows as many as there are colours.
@@ -114,15 +114,15 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
 }
 
 /// Draws the clients' latency and the nodes' metrics on the same time axis.
-pub fn diagnosis(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
-    if diagnosis.nodes.is_empty() {
+pub fn diagnosis(report: &RunReport, out: &mut Markup) {
+    if report.diagnosis.nodes.is_empty() {
         return;
     }
     out.open("div", "charts");
     let latency = |moment: &Moment| moment.actions.get("deliver").map_or(0.0, |it| it.p99_us as f64 / 1000.0);
     plot(report, "Client latency, delivery p99", "ms", "p99", latency, None, out);
     let mut chart = |title, unit, threshold: Option<f64>, value: fn(&NodeSample) -> Option<f64>| {
-        let lines = diagnosis.nodes.iter().map(|node| {
+        let lines = report.diagnosis.nodes.iter().map(|node| {
             let points = node.samples.iter().filter_map(|sample| Some((sample.at_s.round(), value(sample)?)));
             Series { name: node.address.to_string(), points: downsample(points.collect(), Samples::max) }
         });

@@ -8,12 +8,8 @@ use crate::report::sections::Page;
 use crate::report::table::Table;
 use crate::report::{RunReport, judge};
 
-pub fn page(comparison: &Comparison, first: &[RunReport], second: &[RunReport]) -> String {
-    page_with(comparison, first, second, None)
-}
-
 /// If the comparison has a limit or failed, `exit_code` decides the colour.
-pub fn page_with(comparison: &Comparison, first: &[RunReport], second: &[RunReport], exit_code: Option<u8>) -> String {
+pub fn page(comparison: &Comparison, first: &[RunReport], second: &[RunReport], exit_code: Option<u8>) -> String {
     let mut out = Markup::default();
     write_head(&mut out, "Hubbub load test comparison");
     let worse = comparison.count(Change::Worse);

@@ -13,18 +13,16 @@ use std::time::{Duration, UNIX_EPOCH};
 use markup::Markup;
 
 use super::conclusion::Conclusion;
-use super::diagnosis::Diagnosis;
 use super::screen::grouped;
 use super::sections::{self, Page};
 use super::{RunReport, summary};
 
 pub use comparison::page as comparison;
-pub(crate) use comparison::page_with as comparison_with;
 
-pub fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
+pub fn page(report: &RunReport) -> String {
     let mut out = Markup::default();
     write_head(&mut out, &format!("{} · {} · Hubbub load run", Conclusion::of(report).title(), report.scenario.name));
-    banner(report, diagnosis, &mut out);
+    banner(report, &mut out);
     out.raw("<main>");
     if report.has_only_metrics() {
         tiles::write(report, &mut out);
@@ -37,8 +35,8 @@ pub fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     sections::notes(report, &mut out);
     tiles::write(report, &mut out);
     sections::thresholds(report, &mut out);
-    sections::diagnosis(report, diagnosis, &mut out);
-    charts::diagnosis(report, diagnosis, &mut out);
+    sections::diagnosis(report, &mut out);
+    charts::diagnosis(report, &mut out);
     sections::latencies(report, &mut out);
     charts::latencies(report, &mut out);
     charts::throughput(report, &mut out);
@@ -64,7 +62,7 @@ fn write_head(out: &mut Markup, title: &str) {
     out.element("title", "", title).raw("\n<style>").raw(include_str!("style.css")).raw("</style></head><body>\n");
 }
 
-fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
+fn banner(report: &RunReport, out: &mut Markup) {
     let conclusion = Conclusion::of(report);
     out.open("header", conclusion.class()).raw("<div>");
     if conclusion != Conclusion::Passed {
@@ -74,7 +72,7 @@ fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
     } else {
         out.element("h1", "", conclusion.title());
         out.paragraph("", format!("All {} expected deliveries arrived once and in order.", grouped(report.integrity.due)));
-        out.paragraph("", summary::sentence_with(report, diagnosis));
+        out.paragraph("", summary::sentence(report));
     }
     out.paragraph("meta", meta(report));
     out.raw("</div></header>\n");

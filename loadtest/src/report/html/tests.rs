@@ -6,10 +6,6 @@ use crate::report::{
     Fault, Moment, Node, NodeMoment, Phase, ReportedViolation, ScenarioEcho, SecondLatency, Threshold, Verdict, ViolationKind,
 };
 
-fn page(report: &RunReport) -> String {
-    page_with(report, &Diagnosis::default())
-}
-
 fn report() -> RunReport {
     let mut tally = Tally::default();
     (1..2_000).for_each(|n| tally.record_done(ActionKind::Deliver, n * 7, n * 7));
@@ -51,7 +47,7 @@ fn page_loads_nothing_and_escapes_run_data() {
     for page in [
         page(&report()),
         page(&failed_report()),
-        comparison(&crate::report::compare::compare(&[report()], &[failed_report()]), &[report()], &[failed_report()]),
+        comparison(&crate::report::compare::compare(&[report()], &[failed_report()]), &[report()], &[failed_report()], None),
     ] {
         for bad in ["<script", "<img", "<b>town", "<link", "http:", "https:", "url(", "@import", "src=", "href=", "onload"] {
             assert!(!page.contains(bad), "the page has {bad}");
