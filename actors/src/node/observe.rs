@@ -77,8 +77,8 @@ impl Node {
     }
 
     /// Marks an upcoming request for tracing, as part of the caller's span.
-    pub fn set_trace_parent(&self, user: UserId, order: &RequestHeader, parent: Parent) {
-        self.services.subscribers.tracer.set_parent(user, order, parent);
+    pub fn set_trace_parent(&self, user: UserId, header: &RequestHeader, parent: Parent) {
+        self.services.subscribers.tracer.set_parent(user, header, parent);
     }
     /// Takes up to `max` traces that started before `before_us` (microseconds since the Unix epoch). Each is exported only once.
     pub fn take_traces(&self, before_us: u64, max: usize) -> Vec<Trace> {

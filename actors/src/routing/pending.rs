@@ -140,9 +140,9 @@ mod tests {
         let mut pending = Pending::new(0);
         for (n, text) in texts.iter().enumerate() {
             let room = RoomId::from_bytes([n as u8 % 2; 16]);
-            let order = RequestHeader { id: 1, room, cmid: Default::default(), after: 0, prev: None };
+            let header = RequestHeader { id: 1, room, cmid: Default::default(), after: 0, prev: None };
             let command = RoomCommand::Post { text: (*text).into(), reply: None, origin: None };
-            pending.add(SlotId(n as u16 % 2), (UserId::default(), order, command), n, n as u64);
+            pending.add(SlotId(n as u16 % 2), (UserId::default(), header, command), n, n as u64);
         }
         pending
     }

@@ -12,9 +12,9 @@ const BUDGET: ViewerBudget = ViewerBudget { messages_per_second: 1, bytes_per_se
 const SETTINGS: ViewerSettings = ViewerSettings { budget: Some(BUDGET), show_custom: true, show_attachments: false };
 
 async fn open_with_budget(node: &TestNode, room: RoomId) {
-    let order = header(room, 0);
-    node.node.reader().stage_viewer_settings(room, order.cmid, SETTINGS).await.unwrap();
-    node.execute(user(1), order, RoomCommand::SetAccess(OPEN)).await.unwrap();
+    let request = header(room, 0);
+    node.node.reader().stage_viewer_settings(room, request.cmid, SETTINGS).await.unwrap();
+    node.execute(user(1), request, RoomCommand::SetAccess(OPEN)).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

@@ -77,9 +77,9 @@ async fn request_retried_through_another_node_commits_once() {
     let cluster = TestCluster::new(2).await;
     let user = cluster.user_owned_by(1);
     let room = cluster.create_group(1, 1, user, &[]).await;
-    let order = header(room, 1);
-    let first = cluster.node(2).execute(user, order, post("once")).await.unwrap();
-    assert_eq!(cluster.node(1).execute(user, order, post("once")).await.unwrap(), first);
+    let header = header(room, 1);
+    let first = cluster.node(2).execute(user, header, post("once")).await.unwrap();
+    assert_eq!(cluster.node(1).execute(user, header, post("once")).await.unwrap(), first);
     assert_eq!(cluster.node(2).events(user, room).await.len(), 2);
 }
 

@@ -223,15 +223,15 @@ fn last_owner_cannot_leave_or_step_down_while_members_remain() {
     let mut state = state(RoomKind::Group, Some(Role::Owner), false);
     state.members.set(user(OWNER), Some(Role::Member), 2);
     let mut core = Core::new(ROOM, state);
-    let order = |n: u8| RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([n; 16]), after: 3, prev: None };
+    let header = |n: u8| RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([n; 16]), after: 3, prev: None };
     let mut effects = Vec::new();
     let demote = RoomCommand::Role { user: user(REQUESTER), role: Role::Member };
     core.handle(
-        Input::Request(RoomRequest { token: 1, user: user(REQUESTER), header: order(3), command: RoomCommand::Leave }),
+        Input::Request(RoomRequest { token: 1, user: user(REQUESTER), header: header(3), command: RoomCommand::Leave }),
         10,
         &mut effects,
     );
-    core.handle(Input::Request(RoomRequest { token: 2, user: user(REQUESTER), header: order(4), command: demote }), 10, &mut effects);
+    core.handle(Input::Request(RoomRequest { token: 2, user: user(REQUESTER), header: header(4), command: demote }), 10, &mut effects);
     let rejected: Vec<_> = effects
         .iter()
         .map(|e| matches!(e, Effect::Respond { outcome: Outcome::Refused(refused), .. } if refused.code == schema::ErrorCode::LastOwner))

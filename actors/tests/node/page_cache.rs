@@ -77,8 +77,8 @@ async fn shared_cache_serves_other_nodes_until_the_room_advances() {
         counting.may_read.add_permits(1000);
         if head > 2 * PAGE {
             let (reply, response) = tokio::sync::oneshot::channel();
-            let (order, command) = (header(room, head - 1), crate::support::post("news"));
-            node.submit([actors::Submission { user: user(1), header: order, command, destination: actors::Destination::Caller(reply) }]);
+            let (header, command) = (header(room, head - 1), crate::support::post("news"));
+            node.submit([actors::Submission { user: user(1), header, command, destination: actors::Destination::Caller(reply) }]);
             response.await.unwrap().unwrap();
         }
         let before = counting.reads(Table::Annotations);

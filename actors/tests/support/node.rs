@@ -137,8 +137,8 @@ impl TestNode {
         self.node.submit([Submission { user, header, command, destination: Destination::Caller(reply) }]);
         response
     }
-    pub async fn execute(&self, user: UserId, order: RequestHeader, command: RoomCommand) -> Result<rest::Committed, ErrorCode> {
-        self.submit(user, order, command).await.expect("every request is answered").map_err(|refusal| refusal.code)
+    pub async fn execute(&self, user: UserId, header: RequestHeader, command: RoomCommand) -> Result<rest::Committed, ErrorCode> {
+        self.submit(user, header, command).await.expect("every request is answered").map_err(|refusal| refusal.code)
     }
     pub async fn post(&self, user: UserId, room: RoomId, after: u64, text: &str) -> Result<rest::Committed, ErrorCode> {
         self.execute(user, header(room, after), post(text)).await

@@ -145,9 +145,9 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
     let mut commands = Vec::with_capacity(chain.len());
     let mut prev = None;
     for pending in chain.iter_mut() {
-        let order =
+        let header =
             RequestHeader { id: 0, room, cmid: pending.cmid, after: *pending.after.get_or_insert(head), prev: prev.replace(pending.cmid) };
-        commands.push((pending.user, order, pending.command.clone()));
+        commands.push((pending.user, header, pending.command.clone()));
     }
     let results = host.submit_ordered(commands).await;
     for (pending, result) in chain.iter_mut().zip(results) {

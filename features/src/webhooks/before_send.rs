@@ -72,11 +72,11 @@ impl BeforeSend {
     }
 
     /// Asks the hook about a post or an edit, and applies the failure policy. Other commands are allowed.
-    pub async fn review(&self, user: UserId, order: RequestHeader, command: &RoomCommand) -> Verdict {
+    pub async fn review(&self, user: UserId, header: RequestHeader, command: &RoomCommand) -> Verdict {
         let snapshot = self.registry.current();
         let (Some(record), Some(message)) = (&snapshot.before_send, content(command)) else { return Verdict::Allow };
         // An encrypted room refuses plaintext, which must not reach the hook either.
-        match self.registry.host.is_encrypted(order.room).await {
+        match self.registry.host.is_encrypted(header.room).await {
             Ok(false) => {}
             Ok(true) => return Verdict::Allow,
             Err(error) => return Verdict::Reject(error.into()),
@@ -84,12 +84,12 @@ impl BeforeSend {
         let target =
             if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = command { Some(*target) } else { None };
         // A client can build a forward itself, so the forwarding route is not the place for this check.
-        if let Some(reference) = Reference::of_post(&message, user, order.room, order.cmid)
-            && let Err(error) = Box::pin(self.review_original(record, user, order, &message, reference)).await
+        if let Some(reference) = Reference::of_post(&message, user, header.room, header.cmid)
+            && let Err(error) = Box::pin(self.review_original(record, user, header, &message, reference)).await
         {
             return Verdict::Reject(error);
         }
-        self.call_hook(record, user, order, message, target).await
+        self.call_hook(record, user, header, message, target).await
     }
 
     /// Asks about a forward as if its text were the original's. A forward holds no copy, so that text cannot be rewritten.
@@ -97,13 +97,13 @@ impl BeforeSend {
         &self,
         record: &BeforeSendRecord,
         user: UserId,
-        order: RequestHeader,
+        header: RequestHeader,
         message: &Message,
         reference: Reference,
     ) -> Result<(), RequestError> {
         let original = forward::require(&self.registry.host, user, reference).await?;
         let shown = Message { text: original.text.clone(), ..message.clone() };
-        match self.call_hook(record, user, order, shown, None).await {
+        match self.call_hook(record, user, header, shown, None).await {
             Verdict::Reject(error) => Err(error),
             Verdict::Rewrite(command) if command.text() != Some(original.text.as_str()) => {
                 let detail = format!("{}: the forwarded text is not allowed here", Reason::HookRejected.message());
@@ -118,11 +118,11 @@ impl BeforeSend {
         &self,
         record: &BeforeSendRecord,
         user: UserId,
-        order: RequestHeader,
+        header: RequestHeader,
         message: Message,
         target: Option<u64>,
     ) -> Verdict {
-        let response = self.call(record, user, order, &message, target).await;
+        let response = self.call(record, user, header, &message, target).await;
         response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
             tracing::warn!(%error, "before-send hook failed");
             counter!(description: "Calls of the before-send hook that failed, so that its failure policy applied.", "hubbub_before_send_failures_total")
@@ -138,13 +138,13 @@ impl BeforeSend {
         &self,
         record: &BeforeSendRecord,
         user: UserId,
-        order: RequestHeader,
+        header: RequestHeader,
         message: &Message,
         target: Option<u64>,
     ) -> Result<Response, Failure> {
-        let external_id = self.data.external_id(order.room).await.map_err(|error| Failure::new(error.message))?;
-        let mut data = json!({ "room": order.room, "room_external_id": external_id, "user": user, "message": message, "target": target });
-        self.registry.external_ids.complete(&mut data, user, order.room).await.map_err(|error| Failure::new(error.message))?;
+        let external_id = self.data.external_id(header.room).await.map_err(|error| Failure::new(error.message))?;
+        let mut data = json!({ "room": header.room, "room_external_id": external_id, "user": user, "message": message, "target": target });
+        self.registry.external_ids.complete(&mut data, user, header.room).await.map_err(|error| Failure::new(error.message))?;
         let timeout = Duration::from_millis(record.hook.timeout_ms.into());
         let hook = Endpoint { url: &record.hook.url, secret: &record.secret, previous_secret: None, timeout };
         // Not the cmid: a client chooses that, and could reuse the id of an approved message with an endpoint that caches its answers.

@@ -33,7 +33,7 @@ use crate::measure::ActionKind;
 pub struct Scenario {
     pub name: String,
     /// One-sentence description.
-    #[serde(default, rename = "description")]
+    #[serde(default)]
     pub description: String,
     /// The same seed gives the same plan, to the microsecond.
     #[serde(default = "default_seed")]
@@ -43,7 +43,6 @@ pub struct Scenario {
     /// Require TLS (an `https://` node URL).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
-    #[serde(rename = "population")]
     pub population: PopulationSpec,
     pub rooms: Vec<Rooms>,
     pub persona: BTreeMap<String, Persona>,
@@ -195,7 +194,6 @@ pub struct Flaps {
 #[serde(deny_unknown_fields)]
 pub struct Phase {
     pub name: String,
-    #[serde(rename = "duration")]
     pub duration: Span,
     /// Multiplier for the personas' rates.
     #[serde(default = "default_factor")]
@@ -246,7 +244,7 @@ pub struct Fault {
     #[serde(default = "default_factor")]
     pub share: f64,
     /// Duration of the fault.
-    #[serde(default, rename = "duration")]
+    #[serde(default)]
     pub duration: Span,
     /// The cluster node to target.
     #[serde(default)]

@@ -41,9 +41,9 @@ async fn break_room(node: &Node, room: RoomId) -> impl Fn() {
     move || services.rooms.send_to_room(room, RoomMessage::Applied(vec![first.clone()]))
 }
 
-async fn execute(node: &Node, order: RequestHeader, command: RoomCommand) -> Result<rest::Committed, ErrorCode> {
+async fn execute(node: &Node, header: RequestHeader, command: RoomCommand) -> Result<rest::Committed, ErrorCode> {
     loop {
-        match submit(node, order, command.clone()).await.unwrap() {
+        match submit(node, header, command.clone()).await.unwrap() {
             Ok(committed) => return Ok(committed),
             Err(refusal) if refusal.code.is_temporary() => tokio::task::yield_now().await,
             Err(refusal) => return Err(refusal.code),

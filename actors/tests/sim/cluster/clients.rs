@@ -83,7 +83,7 @@ impl ClusterSimulation {
             ClientMessage::Response(Response { requester: Requester::Client(client), cmid, outcome, .. }) => {
                 let header = self.clients[client].outbox.iter().find(|request| request.header.cmid == cmid).map(|request| request.header);
                 let mut net = self.net.lock();
-                let check = header.map_or(Ok(()), |order| invariants::order::check(&net.oracle, &order));
+                let check = header.map_or(Ok(()), |header| invariants::order::check(&net.oracle, &header));
                 net.oracle.record(check);
                 drop(net);
                 self.clients[client].handle_outcome(cmid, &outcome);

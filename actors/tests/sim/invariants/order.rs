@@ -8,11 +8,11 @@ use crate::sim::oracle::Oracle;
 pub const NAME: &str = "order";
 
 /// Checks a request that has a response.
-pub fn check(oracle: &Oracle, order: &RequestHeader) -> Check {
-    let seq = |cmid| oracle.cmids.get(&(order.room, cmid));
-    match (order.prev.and_then(seq), seq(order.cmid)) {
+pub fn check(oracle: &Oracle, header: &RequestHeader) -> Check {
+    let seq = |cmid| oracle.cmids.get(&(header.room, cmid));
+    match (header.prev.and_then(seq), seq(header.cmid)) {
         (Some(before), Some(seq)) if before >= seq => {
-            violation(NAME, format!("{:?} is at {seq} and its predecessor at {before}", order.cmid))
+            violation(NAME, format!("{:?} is at {seq} and its predecessor at {before}", header.cmid))
         }
         _ => Ok(()),
     }

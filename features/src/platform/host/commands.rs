@@ -66,8 +66,8 @@ impl Host {
     /// Submits a command of the system user that the room refuses to repeat. Unlike `submit`, it stores no request key.
     pub(crate) async fn submit_repeatable(&self, room: RoomId, command: RoomCommand) -> anyhow::Result<Result<Committed, RequestError>> {
         let after = self.room(room).await?.context("the room does not exist")?.head;
-        let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
-        let result = self.submit_ordered(vec![(UserId::SYSTEM, order, command)]).await.pop().context("the room did not answer")?;
+        let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
+        let result = self.submit_ordered(vec![(UserId::SYSTEM, header, command)]).await.pop().context("the room did not answer")?;
         Ok(result)
     }
 
