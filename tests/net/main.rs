@@ -108,10 +108,7 @@ async fn run_load(case: &Case, scenario: &Scenario, cluster: &Arc<LocalCluster>,
     let report = run::run(scenario, &options, &|_| {}).await?;
     if let Some(reports) = std::env::var_os("NET_REPORTS") {
         std::fs::create_dir_all(&reports)?;
-        std::fs::write(
-            Path::new(&reports).join(format!("{}.html", case.name)),
-            loadtest::report::html::page(&report),
-        )?;
+        std::fs::write(Path::new(&reports).join(format!("{}.html", case.name)), loadtest::report::html::page(&report))?;
     }
     Ok(report)
 }

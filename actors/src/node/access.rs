@@ -25,7 +25,7 @@ impl Node {
 
     /// Like [`Self::permit`], with the error code alone.
     pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), ErrorCode> {
-        self.decide(user, room, action).await.map_err(|error| error.code)
+        self.permit(user, room, action).await.map_err(|error| error.code)
     }
 
     /// Makes every permission decision consult the source for as long as it exists. Only the first call has an effect.

@@ -28,12 +28,12 @@ use info::State;
 use load::Load;
 use report::Usage;
 
-use crate::scenario::Scenario;
 use crate::cluster::Database;
 use crate::modes::node::{self, Connection};
 use crate::modes::session::Session;
 use crate::process;
 use crate::run::{self, Protocol, RunClock, RunEvent, START_DELAY_US, StopSignal, fleet};
+use crate::scenario::Scenario;
 use crate::view::View;
 
 /// Open files that a node needs besides its viewers' connections.

@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::BytesMut;
 use schema::client::{RequestHeader, RoomCommand};
-use schema::error::ErrorEvent;
 use schema::wire::Format;
 use schema::{RoomId, ServerEvent};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -168,6 +167,7 @@ mod tests {
     use super::*;
     use crate::fixtures::{event, message_body, room};
     use schema::ErrorCode;
+    use schema::error::ErrorEvent;
     use schema::server::Done;
     use schema::wire::to_json;
 

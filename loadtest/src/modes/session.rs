@@ -6,12 +6,12 @@ use anyhow::{Result, ensure};
 
 use super::node::TargetNodes;
 use super::{node, output};
-use crate::scenario::Scenario;
 use crate::deployment::{Deployment, limits};
 use crate::measure::ActionKind;
 use crate::process;
 use crate::report::diagnosis::NodeMetrics;
 use crate::run::{self, StopSignal, scrape};
+use crate::scenario::Scenario;
 use crate::view::View;
 
 /// After a cancelled set-up, the server may still be creating what was last requested.

@@ -65,7 +65,17 @@ mod tests {
     use crate::scenario::Span;
 
     fn phase(duration_s: u64, load: f64, load_to: Option<f64>) -> Phase {
-        Phase { name: String::new(), duration: Span::from_us(duration_s * 1_000_000), load, load_to, measured: true, users: None, users_to: None, viewers: None, viewers_to: None }
+        Phase {
+            name: String::new(),
+            duration: Span::from_us(duration_s * 1_000_000),
+            load,
+            load_to,
+            measured: true,
+            users: None,
+            users_to: None,
+            viewers: None,
+            viewers_to: None,
+        }
     }
 
     /// Counts the actions in each second, given one action per millisecond at load 1.

@@ -24,11 +24,7 @@ fn judged(limit_ms: f64, change: impl FnOnce(&mut RunReport)) -> RunReport {
 }
 
 fn outputs(report: &RunReport) -> [String; 3] {
-    [
-        screen::screen(report),
-        summary::summary(report).replace('\n', " "),
-        html::page(report),
-    ]
+    [screen::screen(report), summary::summary(report).replace('\n', " "), html::page(report)]
 }
 
 fn leave_unfinished(report: &mut RunReport) {

@@ -61,7 +61,8 @@ pub(crate) fn throughput(report: &RunReport) -> Option<String> {
     let post = report.action("post")?;
     let deliver = report.action("deliver")?;
     let latency = deliver.from_intended.as_ref()?;
-    let limit = report.diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
+    let limit =
+        report.diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
     // Latencies include harness lag, so in an uncertified run they are an upper bound.
     let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
     let posts = rate(post.per_second);

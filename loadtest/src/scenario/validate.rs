@@ -93,7 +93,9 @@ impl Persona {
         if !is_weight(self.per_minute) || self.per_minute > PER_MINUTE_MAX {
             errors.push((format!("{path}.per_minute"), format!("the rate must be between 0 and {PER_MINUTE_MAX} per minute")));
         }
-        if self.actions.drafts && !(self.actions.sdk && self.actions.weights.get(ActionKind::Typing.text()).is_some_and(|weight| *weight > 0.0)) {
+        if self.actions.drafts
+            && !(self.actions.sdk && self.actions.weights.get(ActionKind::Typing.text()).is_some_and(|weight| *weight > 0.0))
+        {
             errors.push((format!("{path}.actions.drafts"), "drafts follow the SDK's typing; also set `sdk = 1` and `typing`".into()));
         }
         for (name, weight) in self.weights() {

@@ -149,7 +149,7 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
 
 fn requests() -> Vec<(&'static str, PeerRequest)> {
     let (room, user) = (room(), ann());
-    let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40), read_ordinal: None };
+    let join = RoomJoin { room, subscribe: true, unmute: true, after: Some(40), read_ordinal: None };
     let fallback = |request| PeerRequest::Fallback { stream: "3-a".into(), request };
     samples!(PeerRequest {
         Tail "tail" => PeerRequest::Tail { room, after: 41, must_confirm: false },
@@ -183,7 +183,7 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Fallback "fallback_poll" => fallback(FallbackRequest::Poll { seq: 1 }),
         Fallback "fallback_close" => fallback(FallbackRequest::Close {}),
         Join "join" => PeerRequest::Join { rooms: vec![join] },
-        ConfirmChanges "confirm_changes" => PeerRequest::ConfirmChanges { changes: vec![(ann(), room(), 5)], slots: vec![SlotId(7)] },
+        ConfirmChanges "confirm_changes" => PeerRequest::ConfirmChanges { changes: vec![(ann(), room, 5)], slots: vec![SlotId(7)] },
     })
 }
 
