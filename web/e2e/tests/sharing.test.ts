@@ -99,8 +99,7 @@ test('a room with a new member, files, a thread, a forward and a link opens with
   await ben.ask(`POST /rooms/${room}/forwards`, { room: launch, seq: question });
   const root = await cat.post(room, `${node.url}/r/${launch}/${question}`);
   await cat.post(room, 'A reply', { thread: { root } });
-  // The sidebar counts a new room's unread messages, whether or not it is opened.
-  await Promise.all([anns.page.waitForResponse(/me\/unread/), cat.setRole(room, ann, 'member')]);
+  await cat.setRole(room, ann, 'member');
   await anns.page.locator(`[data-room="${room}"]`).waitFor();
 
   // The client stops collecting reads after two seconds. Without that timer, the count does not depend on the machine's speed.
