@@ -87,7 +87,7 @@ mod tests {
     fn the_longest_body_fits_a_frame() {
         let (body, mut bytes) = (Bytes::from(vec![0xff; BODY_BYTES_MAX]), Vec::new());
         encode(&Frame::Request { id: u64::MAX, table: u64::MAX, timeout_ms: u32::MAX, body }, &mut bytes);
-        assert!(bytes.len() <= LENGTH_BYTES + FRAME_BYTES_MAX);
+        assert!(bytes.len() <= framing::LENGTH_BYTES + FRAME_BYTES_MAX);
     }
 
     #[test]

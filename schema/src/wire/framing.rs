@@ -2,7 +2,7 @@
 
 use bytes::{Buf, BytesMut};
 
-const LENGTH_BYTES: usize = 4;
+pub const LENGTH_BYTES: usize = 4;
 /// An empty buffer that is larger than this is released.
 const RETAINED_BYTES_MAX: usize = 64 << 10;
 

@@ -115,7 +115,7 @@ mod tests {
         for frame in [Frame::Request { id: u64::MAX, timeout_ms: u32::MAX, call: put }, Frame::Response { id: u64::MAX, response: found }] {
             let mut bytes = Vec::new();
             encode(&frame, &mut bytes);
-            assert!(bytes.len() <= LENGTH_BYTES + FRAME_BYTES_MAX);
+            assert!(bytes.len() <= framing::LENGTH_BYTES + FRAME_BYTES_MAX);
         }
     }
 }
