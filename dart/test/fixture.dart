@@ -86,7 +86,7 @@ final class FaultyTransport implements Transport {
   final hosts = <String>[];
   bool isDeaf = false;
 
-  /// Returns what arrives in place of a frame from the server, or null to drop it.
+  /// Returns what arrives in place of a frame from the server, or null to drop it. Throwing breaks the connection.
   String? Function(String frame) rewrite = (frame) => frame;
 
   /// HTTP requests to this host fail.

@@ -177,6 +177,15 @@ final stateCases = <String, Future<void> Function(Fixture)>{
     expect(values.last.messages.texts, ['long ago', ...texts]);
   },
 
+  'a timeline loads over a network that carries only small pages': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    final texts = List.generate(60, (index) => '$index');
+    await texts.map((text) => ben.send(room, text)).wait;
+    transport.rewrite = (frame) => '"message":'.allMatches(frame).length > 30 ? throw StateError('too slow') : frame;
+    final values = fixture.client(transport: transport).timeline(room).record();
+    await eventually(() => values.last.messages.texts, texts.sublist(35));
+  },
+
   'the state repairs a lost event, and resumes a room that fell behind': (fixture) async {
     final Fixture(:ben, :room, :transport) = fixture;
     final client = fixture.client(transport: transport);

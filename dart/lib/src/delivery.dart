@@ -117,16 +117,11 @@ final class Delivery {
   String? _user;
   int _eventCount = 0;
 
-  /// Halves when a connection ends during a fetch, in case the page was too large for the network. Each page doubles it.
-  int pageLimit = pageSize;
-
   /// The rooms whose position may have changed since [takePositionChanges].
   final _moved = <String>{};
 
   /// Rises with every new event and with every step of a search.
   int progress = 0;
-
-  int get fetchesMax => pageLimit == pageSize ? 4 : 1;
 
   Positions? get positions => _installation == null ? null : Positions(_installation!, _delivered(_rooms.values));
 
@@ -275,11 +270,7 @@ final class Delivery {
       return (
         room: room,
         search: search,
-        request: {
-          'room': room.id,
-          if (search == null) 'after': room.cursor else 'before': ?search.before,
-          'limit': pageLimit,
-        },
+        request: {'room': room.id, if (search == null) 'after': room.cursor else 'before': ?search.before},
       );
     }
     return null;
@@ -288,7 +279,6 @@ final class Delivery {
   void fetched(Fetch fetch, Json page) {
     final (:room, :search, :request) = fetch;
     final events = page.list<Json>('events').map(RoomEvent.fromJson).toList();
-    pageLimit = min(pageSize, pageLimit * 2);
     _moved.add(room.id);
     if (search != null && events.isNotEmpty) progress++;
     if (search == null && page.get<int>('to') >= page.head) room.isBehind = false;
@@ -308,7 +298,6 @@ final class Delivery {
   }
 
   void disconnected() {
-    if (_rooms.values.any((room) => room.isBusy)) pageLimit = max(1, pageLimit ~/ 2);
     _due.clear();
     for (final room in _rooms.values) {
       room

@@ -10,6 +10,7 @@ import 'exception.dart';
 import 'model.dart';
 import 'notices.dart';
 import 'outbox.dart';
+import 'pages.dart';
 import 'pin_lists.dart';
 import 'renewal.dart';
 import 'scope.dart';
@@ -34,7 +35,7 @@ final class Session {
     this.tokenProvider,
   }) {
     delivery = Delivery(saved, _reset);
-    chat = ChatState(delivery, activity, get, cache, retrying);
+    chat = ChatState(Sources(delivery, _pages, get), activity, cache, retrying);
     outbox = Outbox(store, _scope, _headForSend, retrying, chat.timelines.unconfirmed.add);
     subscriptions = Subscriptions(
       delivery,
@@ -55,6 +56,7 @@ final class Session {
   late final Outbox outbox;
   late final Subscriptions subscriptions;
   final activity = Activity();
+  final _pages = Pages();
   late final _pins = PinLists(_report);
 
   /// Synchronous, so that an event leaves the bounded queue only when the listener takes it.
@@ -98,7 +100,7 @@ final class Session {
       if (body['room'] != null && delivery.head(body.room) == null) {
         throw offline('the subscription is not restored yet');
       }
-      return _scope.wait(_socket!.call(type, body));
+      return _scope.wait(type == 'messages' ? _pages.fetch(_socket!, type, body) : _socket!.call(type, body));
     }
 
     _requests++;
@@ -253,7 +255,7 @@ final class Session {
 
   void _startFetches() {
     final socket = _socket;
-    while (socket != null && _fetches < delivery.fetchesMax) {
+    while (socket != null && _fetches < _pages.fetchesMax) {
       final fetch = delivery.nextFetch();
       if (fetch == null) return;
       background(_fetch(socket, fetch));
@@ -265,7 +267,7 @@ final class Session {
     HubbubException? failure;
     _fetches++;
     try {
-      await socket.call('history', fetch.request, onResponse: (page) => delivery.fetched(fetch, page));
+      await _pages.fetch(socket, 'history', fetch.request, onResponse: (page) => delivery.fetched(fetch, page));
     } on HubbubException catch (error) {
       socket.scope.check();
       room.failures++;

@@ -3,7 +3,6 @@
 import 'dart:async';
 
 import '../activity.dart';
-import '../delivery.dart';
 import '../exception.dart';
 import '../scope.dart';
 import '../socket.dart';
@@ -20,9 +19,8 @@ String _groupKey(int group) => 'rooms-$group';
 
 /// It does not depend on the application's listener to `events`, and fetches only what a screen can show.
 final class ChatState {
-  ChatState(Delivery delivery, this._activity, Get get, CacheStore? store, void Function(HubbubException) onRetry)
-    : _sources = Sources(delivery, get),
-      _cache = Cache(store, onRetry) {
+  ChatState(this._sources, this._activity, CacheStore? store, void Function(HubbubException) onRetry)
+    : _cache = Cache(store, onRetry) {
     _started = _start();
   }
 
@@ -46,7 +44,7 @@ final class ChatState {
 
   bool get _isUsed => list.isWanted || timelines.kept.isNotEmpty;
 
-  /// Called after [Delivery] has handled the frame.
+  /// Called after `Delivery` has handled the frame.
   void receive(Socket socket, String type, Json body) {
     switch (type) {
       case 'ready':
@@ -166,7 +164,7 @@ final class ChatState {
     timelines.refresh(room);
   }
 
-  /// Live events resume once a page has reached the room's head. [Delivery] fetches only as fast as `events` is read.
+  /// Live events resume once a page has reached the room's head. `Delivery` fetches only as fast as `events` is read.
   void _resumeBehind() {
     final socket = _sources.socket;
     if (socket == null || socket == _resumingOn || _behind.isEmpty || !_isUsed) return;

@@ -2,6 +2,7 @@
 
 import '../delivery.dart';
 import '../exception.dart';
+import '../pages.dart';
 import '../socket.dart';
 import '../wire.dart';
 import 'names.dart';
@@ -10,9 +11,10 @@ import 'names.dart';
 typedef Get = Future<Json> Function(String path, Map<String, String> query);
 
 final class Sources {
-  Sources(this._delivery, this.get) : names = Names(get);
+  Sources(this._delivery, this.pages, this.get) : names = Names(get);
 
   final Delivery _delivery;
+  final Pages pages;
   final Get get;
   final Names names;
 
@@ -25,9 +27,6 @@ final class Sources {
 
   /// Why the client has stopped by itself.
   HubbubException? failure;
-
-  /// How many events to ask for at a time.
-  int get pageLimit => _delivery.pageLimit;
 
   bool hasLost(String room) => knowsRooms && !_delivery.isMember(room);
 

@@ -17,6 +17,9 @@ import 'values.dart';
 
 const _page = 50;
 
+/// A page can be short, so a new timeline fetches until it has this many messages.
+const _firstMin = 20;
+
 /// The messages that are saved, and that stay in memory without a listener.
 const _keptMax = 200;
 
@@ -215,7 +218,7 @@ final class TimelineState {
     final log = _log;
     final isSound = _erasures == 0 && (_isFresh || !values.hasListener);
     if (log == null || !isSound || _sources.headOf(room) - log.through > pageSize) return _reload(socket);
-    final page = await socket.call('history', {'room': room, 'after': log.through, 'limit': _sources.pageLimit});
+    final page = await _sources.pages.fetch(socket, 'history', {'room': room, 'after': log.through});
     if (log == _log) page.list<Json>('events').forEach(event);
   }
 
@@ -226,15 +229,15 @@ final class TimelineState {
     final wanted = (_log?.length ?? 0) + (values.hasListener && shown != null ? pageSize : _page);
     final authors = <String, String>{};
     Future<Json> fetch(int? before) async {
-      final limit = min(shown == null ? _page : _page + (_log?.length ?? 0), _sources.pageLimit);
-      final page = await socket.call('messages', {'room': room, 'before': ?before, 'limit': limit});
+      final limit = _page + (_log?.length ?? 0);
+      final page = await _sources.pages.fetch(socket, 'messages', {'room': room, 'before': ?before, 'limit': limit});
       authors.addAll(page.authors);
       return page;
     }
 
     try {
       final log = MessageLog(await fetch(null));
-      bool isShort() => log.length == 0 || (shown != null && log.from > shown.seq && log.length < wanted);
+      bool isShort() => log.length < _firstMin || (shown != null && log.from > shown.seq && log.length < wanted);
       for (var emptyPages = 0; log.hasOlder && isShort() && emptyPages < _emptyPagesMax;) {
         final length = log.length;
         log.addOlder(await fetch(log.from));
