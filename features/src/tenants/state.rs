@@ -2,7 +2,7 @@
 
 use schema::error::{Reason, RequestError};
 use schema::record::{RoomTombstone, TenancyKind, TenantState, User};
-use schema::{ErrorCode, RoomId, UserId};
+use schema::{RoomId, UserId};
 use store::RecordsExt;
 
 use super::Tenants;

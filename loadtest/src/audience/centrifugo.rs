@@ -46,7 +46,7 @@ impl Centrifugo {
         let mut prepared = Prepared::existing(Vec::new(), Vec::new(), &run);
         let protocol = Protocol::Centrifugo { channel: CHANNEL.to_owned() };
         prepared.audience.rooms.push(ViewedRoom { number: 0, viewers: options.viewers, protocol });
-        Ok((started, Load::new(options.scenario()?.scenario, &run, prepared, options).without_users()))
+        Ok((started, Load::new(options.scenario()?, &run, prepared, options).without_users()))
     }
 
     pub fn name(&self) -> String {

@@ -84,7 +84,7 @@ impl<'a> Room<'a> {
             let rooms = api.create_rooms(deployment.id, 1, &pair, &[vec![0, 1]], false, &|_| {}).await?;
             let mut private = run::Prepared::existing(pair, rooms, &targets.options);
             private.target_config = prepared.target_config.clone();
-            let scenario = scenario(2, PRIVATE_POSTS_PER_SECOND, 0, &[options.duration])?.scenario;
+            let scenario = scenario(2, PRIVATE_POSTS_PER_SECOND, 0, &[options.duration])?;
             chat = Some(Load::new(scenario, &targets.options, private, options));
         }
         prepared.rooms = vec![api.with_head(room).await?];

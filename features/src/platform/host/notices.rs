@@ -1,7 +1,6 @@
 //! Best-effort notices. A client refetches after a reconnect. Whatever a node keeps current with notices must also follow
 //! [`Host::revalidations`].
 
-use schema::error::RequestError;
 use schema::peer::Audience;
 use schema::{LoginId, RoomId, SlotId, UserId};
 use tokio::sync::{broadcast, watch};
@@ -107,6 +106,7 @@ mod tests {
     use std::time::Duration;
 
     use schema::ErrorCode;
+    use schema::error::RequestError;
     use store::SimStore;
     use uuid::Uuid;
 
