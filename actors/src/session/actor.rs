@@ -18,7 +18,6 @@ use super::load;
 use super::pending_response::PendingResponse;
 use super::unsaved::Unsaved;
 use crate::delivery::unavailable;
-use crate::history::room_state;
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 

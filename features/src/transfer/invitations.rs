@@ -33,7 +33,7 @@ impl Transfers {
         let mut page = self.queue_page(by, request, limit).await?;
         let users: Vec<UserId> = page.invitations.iter().filter(|it| it.code.is_none()).map(|it| it.user).collect();
         let mut deliveries = self.deliveries(&users).await?;
-        while Instant::now() < deadline && deliveries.iter().any(|delivery| author.queued && delivery.error.is_none()) {
+        while Instant::now() < deadline && deliveries.iter().any(|delivery| delivery.queued && delivery.error.is_none()) {
             tokio::time::sleep(DELIVERY_POLL).await;
             deliveries = self.deliveries(&users).await?;
         }
