@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 use crate::env::NodeEnv;
 use crate::journal::for_each_change;
-use crate::routing::{ChangeId, UnconfirmedChanges, unannounced_change};
+use crate::routing::{Change, UnconfirmedChanges};
 
 /// Short, because a round of projection waits for the response.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
@@ -90,7 +90,7 @@ impl Confirmations {
         for event in events {
             for_each_change(event, |user, (room, _, seq)| {
                 if self.env.router.session_owner(user).is_some() {
-                    unconfirmed.changes.push((user, room, seq));
+                    unconfirmed.changes.push(Change::Membership { user, room, seq });
                 }
             });
         }
@@ -103,12 +103,13 @@ impl Confirmations {
 
     /// Makes sure that a remote session owner, or its successor, learns of a stored change. Returns false if it will do so only by a
     /// later reread. Errors: the mark could not be stored.
-    pub(crate) async fn confirm_change(&self, change: ChangeId) -> Result<bool, Error> {
+    pub(crate) async fn confirm_change(&self, change: Change) -> Result<bool, Error> {
         let unconfirmed = UnconfirmedChanges { changes: vec![change], ..UnconfirmedChanges::default() };
         if self.send_confirmations(unconfirmed, |_| false).await.is_empty() {
             return Ok(true);
         }
-        self.add_to_outbox(UnconfirmedChanges { changes: vec![unannounced_change(change.0)], ..UnconfirmedChanges::default() }).await?;
+        let changes = vec![Change::Unannounced { user: change.user() }];
+        self.add_to_outbox(UnconfirmedChanges { changes, ..UnconfirmedChanges::default() }).await?;
         Ok(false)
     }
 
@@ -183,7 +184,8 @@ impl Confirmations {
 
     /// Returns `part` if `owner` did not confirm it.
     async fn request_confirmation(&self, owner: NodeId, part: UnconfirmedChanges) -> Option<UnconfirmedChanges> {
-        let request = PeerRequest::ConfirmChanges { changes: part.changes.clone(), slots: part.slots.iter().copied().collect() };
+        let changes = part.changes.iter().copied().map(Change::to_wire).collect();
+        let request = PeerRequest::ConfirmChanges { changes, slots: part.slots.iter().copied().collect() };
         let response = tokio::time::timeout(CONFIRM_TIMEOUT, self.env.peers.rpc(owner, &request)).await;
         (!matches!(response, Ok(Some(PeerResponse::ConfirmChanges {})))).then_some(part)
     }

@@ -99,15 +99,11 @@ impl Delivery {
         session_room
     }
 
-    /// Forwards a local connection's message to the session owner. `request` identifies the connection and request ID that await a
-    /// response; they get one even if the message is lost. `send` returns false if it could not send the message.
-    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, request: Option<(ConnectionId, u32)>, send: impl FnOnce() -> bool) {
-        if let Some((connection, id)) = request {
+    /// Forwards a local connection's message to the session owner. The request with this ID gets a response even if the
+    /// message is lost. `send` returns false if it could not send the message.
+    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, (connection, id): (ConnectionId, u32), send: impl FnOnce() -> bool) {
             self.env.peers.session_requests.lock().add(connection, id, owner, self.env.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
-        }
-        if !send()
-            && let Some((connection, id)) = request
-        {
+        if !send() {
             self.fail_forwarded(|pending, _| pending.complete(connection, id).then_some((connection, id)).into_iter().collect());
         }
     }

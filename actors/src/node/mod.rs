@@ -6,6 +6,7 @@ mod fallback;
 mod health;
 mod inbox;
 mod load;
+mod markers;
 mod observe;
 mod queries;
 mod repair;

@@ -8,7 +8,7 @@ use cluster::recovery::Work;
 use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange, UserFilter};
 use schema::server::UserStatus;
 use schema::timing::Backoff;
-use schema::{RoomId, ServerEvent};
+use schema::{RoomId, ServerEvent, UserId};
 
 use super::maintenance::LATE_NOTICE;
 use super::{rescan, resubscriptions, resync};
@@ -16,7 +16,7 @@ use crate::delivery::subscribers::{PRESSURE_NOTICE, Resubscription, SubscribeReq
 use crate::remote::Inbound;
 use crate::room::Request;
 use crate::room::reply::{Destination, Responder};
-use crate::routing::{ChangeId, REQUEST_DEADLINE, marker_change};
+use crate::routing::{Change, REQUEST_DEADLINE};
 
 /// How long a subscribe request waits for this node to start serving the room's slot. The subscriber does not repeat it soon.
 pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(30);
@@ -73,10 +73,10 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered } => {
             let marker = ReadMarker { seq, ordinal, delivered: delivered.max(seq) };
             if is_resend {
-                ctx.sessions.send_marker(user, room, marker, true);
+                ctx.sessions.resend_marker(user, room, marker);
             } else {
-                record_received(ctx, marker_change(user, room, seq));
-                ctx.sessions.send_stored_marker(user, room, marker, false);
+                record_received(ctx, Change::Marker { user, room, seq });
+                ctx.sessions.receive_stored_marker(user, room, marker);
             }
         }
         PeerMessage::Detached { user, connection } => {
@@ -193,7 +193,7 @@ pub(super) async fn subscribe(ctx: &Inbound, from: NodeId, room: RoomId, request
     Ok(())
 }
 
-fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, seq): ChangeId, change: UserChange) {
+fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, seq): (UserId, RoomId, u64), change: UserChange) {
     let is_mention = matches!(change, UserChange::Mentioned { .. });
     if ctx.env.router.session_owner(user).is_some() && table <= ctx.env.ring.version() {
         // The new session owner may be about to fetch the cached session.
@@ -212,14 +212,14 @@ fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, 
         return rescan::schedule_users(ctx, [user]);
     }
     if !is_mention {
-        record_received(ctx, (user, room, seq));
+        record_received(ctx, Change::Membership { user, room, seq });
     }
     ctx.sessions.handle_notification(user, room, seq, change);
 }
 
 /// Spares the session a reread when the sender asks for its confirmation.
-fn record_received(ctx: &Inbound, change: ChangeId) {
-    if ctx.env.router.session_owner(change.0).is_none() {
+fn record_received(ctx: &Inbound, change: Change) {
+    if ctx.env.router.session_owner(change.user()).is_none() {
         ctx.env.peers.received_changes.lock().record(change, tokio::time::Instant::now().into_std());
     }
 }

@@ -44,7 +44,7 @@ async fn resend_markers(ctx: &Inbound, user: UserId, markers: &[ForwardedMarker]
     ctx.sessions.rooms_of(user).await?;
     for entry in markers {
         ctx.env.peers.record_marker(user, entry.room, entry.marker);
-        ctx.sessions.send_marker(user, entry.room, entry.marker, true);
+        ctx.sessions.resend_marker(user, entry.room, entry.marker);
     }
     Ok(())
 }

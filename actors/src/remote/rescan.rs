@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::confirmations::Mark;
 use crate::remote::Inbound;
-use crate::routing::{UnconfirmedChanges, unread_flag_removal};
+use crate::routing::{Change, UnconfirmedChanges};
 
 /// Requests that arrive within one delay share one pass. The delay grows while the store is unavailable.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
@@ -57,19 +57,31 @@ pub(super) fn schedule_if_marked(ctx: &Arc<Inbound>, node: NodeId) {
     schedule(ctx, |pending| _ = pending.peers.entry(node).or_insert(Instant::now() + MARK_DELAY));
 }
 
+/// Handles a peer's request. Returns whether all of its changes are confirmed.
+pub(super) async fn serve_confirmation(ctx: &Arc<Inbound>, unconfirmed: UnconfirmedChanges) -> bool {
+    if !confirm(ctx, &unconfirmed) {
+        return false;
+    }
+    for change in unconfirmed.changes {
+        if let Change::ClearUnread { user, room } = change
+            && ctx.sessions.apply_stored_marker(user, room, ReadMarker::default()).await.is_err()
+        {
+            return false;
+        }
+    }
+    true
+}
+
 /// Schedules a rescan of the users whose notifications did not arrive. Returns false unless all the sessions are local.
-pub(super) fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> bool {
+fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> bool {
     let UnconfirmedChanges { changes, slots } = unconfirmed;
-    let is_local = changes.iter().all(|(user, ..)| ctx.env.router.session_owner(*user).is_none())
+    let is_local = changes.iter().all(|change| ctx.env.router.session_owner(change.user()).is_none())
         && slots.iter().all(|slot| slot.0 < ctx.env.ring.slots() && ctx.env.ring.is_local(*slot));
     if !is_local {
         return false;
     }
-    let mut missed = ctx.env.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
-    for (user, room, _) in missed.extract_if(.., |change| *change == unread_flag_removal(change.0, change.1)) {
-        ctx.sessions.send_marker(user, room, ReadMarker::default(), false);
-    }
-    schedule_users(ctx, missed.into_iter().map(|(user, ..)| user));
+    let missed = ctx.env.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
+    schedule_users(ctx, missed.into_iter().filter(|change| !matches!(change, Change::ClearUnread { .. })).map(Change::user));
     if !slots.is_empty() {
         schedule_all(ctx);
     }

@@ -13,7 +13,7 @@ use super::rescan;
 use crate::history::{ALL_MESSAGES, Confirmation, Reader};
 use crate::journal::Tails;
 use crate::remote::Inbound;
-use crate::routing::{FRAME_BYTES, UnconfirmedChanges};
+use crate::routing::{Change, FRAME_BYTES, UnconfirmedChanges};
 use crate::session::Attachment;
 
 /// How long a request waits for this node to start serving its slot. Shorter than the caller's timeout.
@@ -84,7 +84,8 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, deadli
         PeerRequest::NodeReport {} => PeerResponse::NodeReport { json: ctx.on_report.get().map(|read| read()).unwrap_or_default() },
         PeerRequest::Join { rooms } => serve_joins(ctx, (from, table), deadline, &rooms).await,
         PeerRequest::ConfirmChanges { changes, slots } => {
-            let is_confirmed = rescan::confirm(ctx, &UnconfirmedChanges { changes, slots: slots.into_iter().collect() });
+            let changes = changes.into_iter().map(Change::from_wire).collect();
+            let is_confirmed = rescan::serve_confirmation(ctx, UnconfirmedChanges { changes, slots: slots.into_iter().collect() }).await;
             if is_confirmed { PeerResponse::ConfirmChanges {} } else { PeerResponse::Unavailable }
         }
         PeerRequest::Fallback { stream, request } => {

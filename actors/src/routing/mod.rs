@@ -35,4 +35,4 @@ pub use pending::{Due, Pending};
 pub use router::Router;
 pub use session_requests::PendingSessionRequests;
 pub use transport::PeerTransport;
-pub(crate) use unconfirmed::{ChangeId, UnconfirmedChanges, marker_change, unannounced_change, unread_flag_removal};
+pub(crate) use unconfirmed::{Change, UnconfirmedChanges};

@@ -6,25 +6,47 @@ use std::time::{Duration, Instant};
 use cluster::NodeId;
 use schema::{RoomId, SlotId, UserId};
 
-/// The user, the room and the seq of the event.
-pub type ChangeId = (UserId, RoomId, u64);
+/// A change of a user's state that was made outside the session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Change {
+    /// A join, a change of role or a removal, with the seq of its event.
+    Membership { user: UserId, room: RoomId, seq: u64 },
+    /// A stored read marker.
+    Marker { user: UserId, room: RoomId, seq: u64 },
+    /// Asks the session to clear the room's unread flag. It is confirmed once that is stored.
+    ClearUnread { user: UserId, room: RoomId },
+    /// A write that no message announced, so that the session owner always rereads the user's rows.
+    Unannounced { user: UserId },
+}
 
-/// Keeps a marker apart from a membership change at the same seq.
+/// On the wire, this bit of the seq keeps a marker apart from a membership change.
 const MARKER_FLAG: u64 = 1 << 63;
 
-/// Identifies a stored read marker.
-pub fn marker_change(user: UserId, room: RoomId, seq: u64) -> ChangeId {
-    (user, room, seq | MARKER_FLAG)
-}
+impl Change {
+    pub fn user(self) -> UserId {
+        match self {
+            Self::Membership { user, .. } | Self::Marker { user, .. } | Self::ClearUnread { user, .. } | Self::Unannounced { user } => user,
+        }
+    }
 
-/// Asks the session owner to clear the room's unread flag. No message announces it.
-pub fn unread_flag_removal(user: UserId, room: RoomId) -> ChangeId {
-    (user, room, u64::MAX)
-}
+    /// The form in `PeerRequest::ConfirmChanges`.
+    pub fn to_wire(self) -> (UserId, RoomId, u64) {
+        match self {
+            Self::Membership { user, room, seq } => (user, room, seq),
+            Self::Marker { user, room, seq } => (user, room, seq | MARKER_FLAG),
+            Self::ClearUnread { user, room } => (user, room, u64::MAX),
+            Self::Unannounced { user } => (user, RoomId::default(), 0),
+        }
+    }
 
-/// Stands for a write that no message announced, so that the session owner always rereads the user's rows.
-pub fn unannounced_change(user: UserId) -> ChangeId {
-    (user, RoomId::default(), 0)
+    pub fn from_wire((user, room, seq): (UserId, RoomId, u64)) -> Self {
+        match seq {
+            0 => Self::Unannounced { user },
+            u64::MAX => Self::ClearUnread { user, room },
+            MARKER_FLAG.. => Self::Marker { user, room, seq: seq & !MARKER_FLAG },
+            _ => Self::Membership { user, room, seq },
+        }
+    }
 }
 
 /// Maximum changes that either end records. Each further one causes a needless reread, but is never missed.
@@ -37,7 +59,7 @@ const CONFIRMED_TTL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UnconfirmedChanges {
-    pub changes: Vec<ChangeId>,
+    pub changes: Vec<Change>,
     /// The session slots of the changes that exceeded `CHANGES_MAX`.
     pub slots: BTreeSet<SlotId>,
 }
@@ -50,7 +72,7 @@ impl UnconfirmedChanges {
     pub fn merge(&mut self, other: Self, slot_of: impl Fn(UserId) -> SlotId) {
         let mut changes = other.changes.into_iter();
         self.changes.extend(changes.by_ref().take(CHANGES_MAX.saturating_sub(self.changes.len())));
-        self.slots.extend(changes.map(|(user, ..)| slot_of(user)).chain(other.slots));
+        self.slots.extend(changes.map(|change| slot_of(change.user())).chain(other.slots));
     }
 
     /// Splits the changes by session owner, into parts that fit in a request.
@@ -58,7 +80,7 @@ impl UnconfirmedChanges {
         let mut requests = Vec::new();
         let mut open: BTreeMap<NodeId, Self> = BTreeMap::new();
         for change in self.changes {
-            let owner = owner_of(slot_of(change.0));
+            let owner = owner_of(slot_of(change.user()));
             let request = open.entry(owner).or_default();
             if request.changes.len() == REQUEST_CHANGES_MAX {
                 requests.push((owner, std::mem::take(request)));
@@ -75,17 +97,17 @@ impl UnconfirmedChanges {
 
 /// The notifications that this node received from other nodes, with the time at which each is forgotten.
 #[derive(Debug, Default)]
-pub struct ReceivedChanges(HashMap<ChangeId, Instant>);
+pub struct ReceivedChanges(HashMap<Change, Instant>);
 
 impl ReceivedChanges {
-    pub fn record(&mut self, change: ChangeId, now: Instant) {
+    pub fn record(&mut self, change: Change, now: Instant) {
         if self.0.len() < CHANGES_MAX {
             self.0.insert(change, now + RECEIVED_TTL);
         }
     }
 
     /// Returns the changes that were not received.
-    pub fn confirm(&mut self, changes: &[ChangeId], now: Instant) -> Vec<ChangeId> {
+    pub fn confirm(&mut self, changes: &[Change], now: Instant) -> Vec<Change> {
         let mut missed = Vec::new();
         for change in changes {
             match self.0.get_mut(change) {
@@ -106,14 +128,28 @@ impl ReceivedChanges {
 mod tests {
     use super::*;
 
-    fn change(user: u8, seq: u64) -> ChangeId {
-        (UserId::from_bytes([user; 16]), RoomId::default(), seq)
+    fn change(user: u8, seq: u64) -> Change {
+        Change::Membership { user: UserId::from_bytes([user; 16]), room: RoomId::default(), seq }
     }
     fn changes(user: u8, count: usize) -> UnconfirmedChanges {
         UnconfirmedChanges { changes: (0..count as u64).map(|seq| change(user, seq)).collect(), slots: BTreeSet::new() }
     }
     fn slot_of(user: UserId) -> SlotId {
         SlotId(user.as_bytes()[0].into())
+    }
+
+    #[test]
+    fn each_change_keeps_its_form_on_the_wire() {
+        let user = UserId::from_bytes([1; 16]);
+        let room = RoomId::from_bytes([2; 16]);
+        for (change, wire) in [
+            (Change::Membership { user, room, seq: 5 }, (user, room, 5)),
+            (Change::Marker { user, room, seq: 5 }, (user, room, (1 << 63) + 5)),
+            (Change::ClearUnread { user, room }, (user, room, u64::MAX)),
+            (Change::Unannounced { user }, (user, RoomId::default(), 0)),
+        ] {
+            assert_eq!((change.to_wire(), Change::from_wire(wire)), (wire, change));
+        }
     }
 
     #[test]

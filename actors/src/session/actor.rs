@@ -34,10 +34,15 @@ pub enum SessionMessage {
         answer: oneshot::Sender<Vec<SessionRoom>>,
     },
     Event(Input),
-    /// A client event. The core responds to it, or `owed` does when it is dropped.
+    /// A client event. The core responds to it, or `pending_response` does when it is dropped.
     ClientInput {
         input: Input,
         pending_response: Option<PendingResponse>,
+    },
+    /// A marker from REST. The response is whether the room's unread flag is cleared in the store too.
+    StoredMarker {
+        input: Input,
+        response: oneshot::Sender<bool>,
     },
     /// Writes the unsaved state, and responds whether the store accepted all of it.
     Save {
@@ -184,6 +189,12 @@ impl Actor for SessionActor {
                 state.step(input).await;
                 pending_response.into_iter().for_each(PendingResponse::complete);
             }
+            SessionMessage::StoredMarker { input, response } => {
+                state.step(input).await;
+                // An earlier attempt may have cleared the flag only in memory.
+                state.write().await;
+                let _ = response.send(!state.unsaved.has_changes());
+            }
             SessionMessage::Save { answer: response } => {
                 state.save().await;
                 let _ = response.send(!state.unsaved.has_changes());
@@ -285,7 +296,7 @@ impl State {
             }
             return Ok(());
         }
-        let may_be_return = seq > 1 && self.is_from_snapshot && self.core().room(room).is_none() && !self.core().has_marker(room);
+        let may_be_return = seq > 1 && self.is_from_snapshot && self.core().room(room).is_none() && self.core().marker_seq(room) < seq;
         if may_be_return && let Some(marker) = load::load_marker(&self.ctx, self.user, room).await? {
             self.core_mut().load_marker(room, marker);
         }
@@ -357,7 +368,6 @@ impl State {
     async fn step(&mut self, input: Input) {
         let mut effects = Vec::new();
         let elapsed_ms = self.ctx.env.router.elapsed_ms();
-        let is_request = input.requester().is_some();
         // The repetition of a status changes nothing in the core, but the first attempt may still be unsaved, or a successor may
         // have stored another status.
         let mut must_be_stored = matches!(input, Input::Presence { .. });
@@ -378,10 +388,6 @@ impl State {
             }
             self.perform(effect).await;
         }
-        // A marker from REST clears an unread flag without an acknowledgement.
-        if must_be_stored && !is_request {
-            self.write().await;
-        }
     }
 
     async fn perform(&mut self, effect: Effect) {
@@ -395,6 +401,7 @@ impl State {
             }
             Effect::Send { connection, event } => ctx.subscribers.send(connection, event),
             Effect::Receipt { room, marker } => ctx.publish_marker(user, self.grant, room, marker),
+            Effect::SaveMarker { room, marker } => ctx.save_marker(user, self.grant, room, marker),
             Effect::SaveStatus(status) => self.unsaved.set_status(status, ctx.env.clock.wall_ms()),
             // The save of each marker was scheduled with its receipt.
             Effect::SaveMarkers(_) => {}

@@ -101,6 +101,19 @@ pub enum Input {
 }
 
 impl Input {
+    /// A marker from REST, which has no connection and is stored already.
+    pub fn stored_marker(room: RoomId, marker: ReadMarker) -> Self {
+        Self::Read { connection: None, id: 0, room, seq: marker.seq, ordinal: marker.ordinal }
+    }
+
+    /// The room whose membership or marker it may change.
+    fn room(&self) -> Option<RoomId> {
+        match *self {
+            Self::Joined { room, .. } | Self::Left { room, .. } | Self::Read { room, .. } | Self::ResentMarker { room, .. } => Some(room),
+            _ => None,
+        }
+    }
+
     /// The connection and request ID to respond to, if any.
     pub fn requester(&self) -> Option<(ConnectionId, u32)> {
         match *self {
@@ -121,7 +134,12 @@ pub enum Effect {
         connection: ConnectionId,
         event: ServerEvent,
     },
-    /// Send a read receipt to the room's other members.
+    /// Store the marker of a room that the user is not in, without a receipt.
+    SaveMarker {
+        room: RoomId,
+        marker: ReadMarker,
+    },
+    /// Store the marker, and send a read receipt to the room's other members.
     Receipt {
         room: RoomId,
         marker: ReadMarker,
@@ -160,6 +178,8 @@ pub struct Core {
     rooms: Rooms,
     /// The rooms that the user's connections may have, each with the seq of its last `SubscribeConnections`, or 0 if that predates the activation.
     entered: HashMap<RoomId, u64>,
+    /// The rooms whose marker rose while the user was not a member. A join sends the receipt.
+    held_receipts: HashSet<RoomId>,
     connections: Connections,
     presence: PresenceState,
     recent_mentions: RecentMentions,
@@ -182,6 +202,7 @@ impl Core {
             offline_after_ms,
             rooms,
             entered: presence_rooms.into_iter().map(|room| (room, 0)).collect(),
+            held_receipts: HashSet::new(),
             connections: Connections::new(attachments),
             presence,
             recent_mentions: RecentMentions::default(),
@@ -215,8 +236,8 @@ impl Core {
     pub(super) fn has_membership(&self, room: RoomId, role: Role, seq: u64) -> bool {
         self.rooms.membership(room) == Some((role, seq))
     }
-    pub(super) fn has_marker(&self, room: RoomId) -> bool {
-        self.rooms.marker(room).seq > 0
+    pub(super) fn marker_seq(&self, room: RoomId) -> u64 {
+        self.rooms.marker(room).seq
     }
     pub(super) fn load_marker(&mut self, room: RoomId, marker: ReadMarker) {
         self.rooms.load_marker(room, marker);
@@ -234,6 +255,15 @@ impl Core {
     }
 
     pub fn handle(&mut self, input: Input, elapsed_ms: u64, effects: &mut Vec<Effect>) {
+        let before = input.room().filter(|_| cfg!(debug_assertions)).map(|room| (room, self.rooms.versions(room)));
+        self.apply(input, elapsed_ms, effects);
+        if let Some((room, before)) = before {
+            let after = self.rooms.versions(room);
+            debug_assert!(before.iter().zip(&after).all(|(old, new)| old <= new), "a marker or membership fell: {before:?} to {after:?}");
+        }
+    }
+
+    fn apply(&mut self, input: Input, elapsed_ms: u64, effects: &mut Vec<Effect>) {
         self.recent_mentions.expire(elapsed_ms);
         match input {
             Input::Attached(attachment) => {
@@ -264,21 +294,7 @@ impl Core {
             // A self-mention, or one that is already read or notified.
             Input::Mentioned { .. } => {}
             Input::Read { connection, id, room, seq, ordinal } => self.handle_read(connection, id, room, seq, ordinal, effects),
-            Input::ResentMarker { room, marker: ReadMarker { seq, ordinal, delivered } } => {
-                match self.rooms.raise(room, seq, ordinal) {
-                    // The session may have loaded this marker, although its connections or the room's owner have missed it.
-                    Some(change) if seq > 0 && self.rooms.marker(room).seq == seq => {
-                        self.publish_read(None, room, ReadChange { has_advanced: true, ..change }, effects);
-                    }
-                    Some(_) if seq > 0 => effects.push(Effect::Receipt { room, marker: self.rooms.marker(room) }),
-                    Some(_) => {}
-                    // A new member's marker precedes the membership.
-                    None => self.rooms.load_marker(room, ReadMarker { seq, ordinal, delivered }),
-                }
-                if self.rooms.deliver(room, delivered) {
-                    effects.push(Effect::Receipt { room, marker: self.rooms.marker(room) });
-                }
-            }
+            Input::ResentMarker { room, marker } => self.handle_resent_marker(room, marker, effects),
             Input::MarkerBeyondHead { connection, id, room } => {
                 let reason = if self.rooms.has(room) { beyond_head_error() } else { ErrorCode::NotFound.into() };
                 effects.push(Effect::Send { connection, event: ServerEvent::Error(reason.into_event(id)) });
@@ -316,6 +332,9 @@ impl Core {
         if self.rooms.join(room, role, seq) && self.entered.insert(room, seq) != Some(seq) {
             effects.push(Effect::SubscribeConnections { room, connections: self.connections.all() });
         }
+        if self.held_receipts.remove(&room) {
+            self.report_marker(room, effects);
+        }
     }
 
     fn handle_left(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
@@ -327,9 +346,11 @@ impl Core {
     }
 
     fn handle_read(&mut self, from: Option<ConnectionId>, id: u32, room: RoomId, seq: u64, ordinal: u64, effects: &mut Vec<Effect>) {
-        let Some(mut change) = self.rooms.read(room, seq, ordinal) else {
-            return from.into_iter().for_each(|connection| refuse(connection, id, ErrorCode::NotFound, effects));
-        };
+        // A marker from REST was authorised by the room's owner, and may arrive before the membership.
+        if let Some(connection) = from.filter(|_| !self.rooms.has(room)) {
+            return refuse(connection, id, ErrorCode::NotFound, effects);
+        }
+        let mut change = self.rooms.read(room, seq, ordinal);
         // A marker from REST is stored first, so a session that activates for it has loaded it without sending a receipt.
         change.has_advanced |= from.is_none() && seq > 0 && self.rooms.marker(room).seq == seq;
         effects.extend(change.draft_state.clone().map(|draft_state| Effect::SaveDraft { room, draft_state }));
@@ -337,13 +358,40 @@ impl Core {
         self.publish_read(from, room, change, effects);
     }
 
+    /// The user may not be a member: a new member's marker precedes the join, and a resent one may follow a removal.
+    fn handle_resent_marker(&mut self, room: RoomId, ReadMarker { seq, ordinal, delivered }: ReadMarker, effects: &mut Vec<Effect>) {
+        let change = self.rooms.raise(room, seq, ordinal);
+        if seq > 0 && self.rooms.marker(room).seq == seq {
+            // The session may have loaded this marker, although its connections or the room's owner have missed it.
+            self.publish_read(None, room, ReadChange { has_advanced: true, ..change }, effects);
+        } else if seq > 0 {
+            self.report_marker(room, effects);
+        }
+        if self.rooms.deliver(room, delivered) {
+            self.report_marker(room, effects);
+        }
+    }
+
+    /// Has the marker stored. Only a member's is shown to the room.
+    fn report_marker(&mut self, room: RoomId, effects: &mut Vec<Effect>) {
+        let marker = self.rooms.marker(room);
+        if self.rooms.has(room) {
+            effects.push(Effect::Receipt { room, marker });
+        } else {
+            self.held_receipts.insert(room);
+            effects.push(Effect::SaveMarker { room, marker });
+        }
+    }
+
     fn publish_read(&mut self, from: Option<ConnectionId>, room: RoomId, change: ReadChange, effects: &mut Vec<Effect>) {
         if !change.has_advanced && change.draft_state.is_none() {
             return;
         }
-        self.broadcast_marker(from, room, effects);
+        if self.rooms.has(room) {
+            self.broadcast_marker(from, room, effects);
+        }
         if change.has_advanced {
-            effects.push(Effect::Receipt { room, marker: self.rooms.marker(room) });
+            self.report_marker(room, effects);
         }
         if !change.mentions.is_empty() {
             effects.push(Effect::ForgetMentions { room, seqs: change.mentions });

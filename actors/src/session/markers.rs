@@ -19,8 +19,11 @@ impl Markers {
     pub fn all(&self) -> impl Iterator<Item = (RoomId, ReadMarker)> {
         self.markers.iter().map(|(room, marker)| (*room, *marker))
     }
+    /// Takes a stored marker, as far as it is higher.
     pub fn load(&mut self, room: RoomId, marker: ReadMarker) {
-        self.markers.insert(room, marker);
+        let current = self.markers.entry(room).or_default();
+        let delivered = current.delivered.max(marker.delivered);
+        *current = ReadMarker { delivered, ..if marker.seq > current.seq { marker } else { *current } };
     }
     /// True if it rose. `ordinal` cannot be above `seq`: every message is an event.
     pub fn read(&mut self, room: RoomId, seq: u64, ordinal: u64) -> bool {

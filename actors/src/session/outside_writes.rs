@@ -13,15 +13,16 @@ use schema::record::DraftRow;
 use schema::timing::Backoff;
 use schema::{RoomId, UserId};
 use store::{Error, RecordsExt};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 
+use super::core::Input;
 use super::unsaved_markers::{UnsavedMarker, marker_row};
 use super::{SessionMessage, Sessions};
 use crate::delivery::stored_receipts::UnsavedReceipt;
 use crate::delivery::write_buffer::{Position, WriteBuffer};
 use crate::history::Confirmation;
 use crate::routing::reconciler::CHANGES_MAX;
-use crate::routing::{marker_change, unannounced_change, unread_flag_removal};
+use crate::routing::Change;
 
 const BACKGROUND_TASKS_MAX: usize = 10_000;
 const CONFIRMATIONS_PER_TASK: usize = 64;
@@ -58,22 +59,38 @@ impl Sessions {
         if self.env.peers.is_clustered() {
             self.env.peers.record_marker(user, room, marker);
         }
-        let grant = self.env.router.session_grant(user);
-        self.send_stored_marker(user, room, marker, true);
-        if self.env.router.session_owner(user).is_none() {
-            return self.confirm_grant(user, grant).await;
-        }
+        let Some(owner) = self.env.router.session_owner(user) else { return self.apply_stored_marker(user, room, marker).await };
+        let ReadMarker { seq, ordinal, delivered } = marker;
+        self.env.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend: false, delivered });
         // The marker is acknowledged even if its message is still on its way, so that message must not clear a later unread flag.
-        let confirmed = self.confirmations.confirm_change(marker_change(user, room, marker.seq));
-        match try_join(confirmed, self.env.records.fetch::<DraftRow>(DraftRow::key_of(user, room))).await? {
-            (_, Some((DraftRow { unread_from: Some(_), .. }, _))) => self.clear_unread_flag(user, room).await,
-            _ => Ok(()),
+        let confirmed = self.confirmations.confirm_change(Change::Marker { user, room, seq });
+        let (_, draft) = try_join(confirmed, self.env.records.fetch::<DraftRow>(DraftRow::key_of(user, room))).await?;
+        let has_flag = draft.is_some_and(|(row, _)| row.unread_from.is_some());
+        if has_flag && !self.confirmations.confirm_change(Change::ClearUnread { user, room }).await? {
+            return Err(Error::Unknown("the session's owner did not clear the unread flag".into()));
         }
+        Ok(())
     }
 
-    async fn clear_unread_flag(&self, user: UserId, room: RoomId) -> Result<(), Error> {
-        let is_confirmed = self.confirmations.confirm_change(unread_flag_removal(user, room)).await?;
-        is_confirmed.then_some(()).ok_or_else(|| Error::Unknown("the session's owner is unreachable".into()))
+    /// Has a local session take a stored marker and clear the room's unread flag. Errors: the flag may still be set in the store.
+    pub(crate) async fn apply_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker) -> Result<(), Error> {
+        let grant = self.env.router.session_grant(user);
+        let input = Input::stored_marker(room, marker);
+        if !self.handle_passively(user, &input) {
+            let (response, is_saved) = oneshot::channel();
+            self.send_to_session(user, SessionMessage::StoredMarker { input, response });
+            if is_saved.await != Ok(true) {
+                return Err(Error::Unknown("the session could not store its state".into()));
+            }
+        }
+        self.confirm_grant(user, grant).await
+    }
+
+    /// Handles another node's message about a marker that it has stored. The session stays passive if it can.
+    pub(crate) fn receive_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker) {
+        if !self.handle_passively(user, &Input::stored_marker(room, marker)) {
+            self.resend_marker(user, room, marker);
+        }
     }
 
     /// Must follow any other write that another owner of these sessions may not have read. Each comes with the grant under which the
@@ -104,7 +121,7 @@ impl Sessions {
             return self.confirm_grant(user, grant).await;
         }
         if self.env.router.session_owner(user).is_some() {
-            return self.confirmations.confirm_change(unannounced_change(user)).await.map(drop);
+            return self.confirmations.confirm_change(Change::Unannounced { user }).await.map(drop);
         }
         let grant = self.env.router.session_grant(user);
         self.invalidate_cached_updates(user, true);

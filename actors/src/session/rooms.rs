@@ -78,14 +78,21 @@ impl Rooms {
     pub fn marker(&self, room: RoomId) -> ReadMarker {
         self.markers.get(room)
     }
+    /// What must only rise: the marker's seq, its delivered seq, and the seq of the last membership change.
+    pub fn versions(&self, room: RoomId) -> [u64; 3] {
+        let marker = self.markers.get(room);
+        [marker.seq, marker.delivered, self.membership_seq(room).unwrap_or(0)]
+    }
+    fn membership_seq(&self, room: RoomId) -> Option<u64> {
+        self.roles.get(&room).map(|(_, seq)| seq).or(self.removals.get(&room)).copied()
+    }
     pub fn unread_from(&self, room: RoomId) -> Option<u64> {
         self.drafts.get(&room).and_then(|draft_state| draft_state.unread_from)
     }
 
     /// Returns false if a later change came first.
     pub fn join(&mut self, room: RoomId, role: Role, seq: u64) -> bool {
-        let current_seq = self.roles.get(&room).map(|(_, seq)| seq).or(self.removals.get(&room));
-        if current_seq.is_some_and(|current_seq| *current_seq > seq) {
+        if self.membership_seq(room).is_some_and(|current_seq| current_seq > seq) {
             return false;
         }
         self.roles.insert(room, (role, seq));
@@ -95,8 +102,7 @@ impl Rooms {
 
     /// Returns false if this or a later change came first.
     pub fn leave(&mut self, room: RoomId, seq: u64) -> bool {
-        let current_seq = self.roles.get(&room).map(|(_, seq)| seq).or(self.removals.get(&room));
-        if current_seq.is_some_and(|current_seq| *current_seq >= seq) {
+        if self.membership_seq(room).is_some_and(|current_seq| current_seq >= seq) {
             return false;
         }
         self.roles.remove(&room);
@@ -107,9 +113,7 @@ impl Rooms {
 
     /// Takes a stored marker unless the one in memory is higher.
     pub fn load_marker(&mut self, room: RoomId, marker: ReadMarker) {
-        if marker.seq > self.markers.get(room).seq {
-            self.markers.load(room, marker);
-        }
+        self.markers.load(room, marker);
     }
 
     pub fn load_drafts(&mut self, drafts: Vec<(RoomId, DraftState)>) {
@@ -129,22 +133,18 @@ impl Rooms {
         true
     }
 
-    /// Raises the marker and clears the unread flag. `None`: the user is not a member.
-    pub fn read(&mut self, room: RoomId, seq: u64, ordinal: u64) -> Option<ReadChange> {
-        let change = self.raise(room, seq, ordinal)?;
-        let was_unread = self.unread_from(room).is_some();
-        let draft_state = if was_unread { self.update_draft_state(room, |draft_state| draft_state.unread_from = None) } else { None };
-        Some(ReadChange { draft_state, ..change })
+    /// Raises the marker and clears the unread flag, also in a room that the user is not in.
+    pub fn read(&mut self, room: RoomId, seq: u64, ordinal: u64) -> ReadChange {
+        let change = self.raise(room, seq, ordinal);
+        let draft_state = self.unread_from(room).map(|_| self.change_draft_state(room, |draft_state| draft_state.unread_from = None));
+        ReadChange { draft_state, ..change }
     }
     /// Like `read`, but leaves the unread flag set.
-    pub fn raise(&mut self, room: RoomId, seq: u64, ordinal: u64) -> Option<ReadChange> {
-        if !self.has(room) {
-            return None;
-        }
+    pub fn raise(&mut self, room: RoomId, seq: u64, ordinal: u64) -> ReadChange {
         let has_advanced = self.markers.read(room, seq, ordinal);
         let room_mentions = self.mentions.get_mut(&room).filter(|_| has_advanced);
         let mentions = room_mentions.map(|seqs| seqs.extract_if(..=seq, |_| true).collect()).unwrap_or_default();
-        Some(ReadChange { has_advanced, draft_state: None, mentions })
+        ReadChange { has_advanced, draft_state: None, mentions }
     }
 
     /// Returns whether the delivered seq rose.
@@ -154,15 +154,16 @@ impl Rooms {
 
     /// Returns the new draft state. `None`: the user is not a member.
     pub fn update_draft_state(&mut self, room: RoomId, change: impl FnOnce(&mut DraftState)) -> Option<DraftState> {
-        if !self.has(room) {
-            return None;
-        }
+        self.has(room).then(|| self.change_draft_state(room, change))
+    }
+
+    fn change_draft_state(&mut self, room: RoomId, change: impl FnOnce(&mut DraftState)) -> DraftState {
         let mut draft_state = self.drafts.remove(&room).unwrap_or_default();
         change(&mut draft_state);
         if draft_state != DraftState::default() {
             self.drafts.insert(room, draft_state.clone());
         }
-        Some(draft_state)
+        draft_state
     }
 
     pub fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
@@ -208,7 +209,7 @@ mod tests {
         let past = MENTIONS_MAX as u64 + 1;
         assert!((1..=past).chain([past]).all(|seq| rooms.mention(ROOM, seq)));
         assert_eq!(rooms.session_room(ROOM).unwrap().mentions[0], 2);
-        assert_eq!(rooms.read(ROOM, past, past).unwrap().mentions.len(), MENTIONS_MAX);
+        assert_eq!(rooms.read(ROOM, past, past).mentions.len(), MENTIONS_MAX);
         assert!(!rooms.mention(ROOM, past), "a read message causes no mention");
     }
 
@@ -216,7 +217,6 @@ mod tests {
     fn updates_to_a_room_without_membership_are_ignored() {
         let (mut rooms, other) = (rooms(), RoomId::from_bytes([2; 16]));
         assert!(!rooms.mention(other, 1) && !rooms.deliver(other, 1));
-        assert_eq!(rooms.read(other, 1, 1), None);
         assert_eq!(rooms.update_draft_state(other, |draft_state| draft_state.text = "x".into()), None);
     }
 }

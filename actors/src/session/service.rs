@@ -55,18 +55,16 @@ impl Sessions {
             false => Err(ErrorCode::Unavailable),
         }
     }
-    /// Sends a read marker to the user's session, wherever it is. `again` marks a resend. Returns false if it could not be sent.
-    pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, is_resend: bool) -> bool {
+    /// Sends a read marker to the user's session, wherever it is. It may be late, so it does not clear the unread flag.
+    pub(crate) fn resend_marker(&self, user: UserId, room: RoomId, marker: ReadMarker) {
         let ReadMarker { seq, ordinal, delivered } = marker;
         if let Some(owner) = self.env.router.session_owner(user) {
-            return self.env.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend, delivered });
+            self.env.peers.send(owner, &PeerMessage::ReadMarker { user, room, seq, ordinal, is_resend: true, delivered });
+            return;
         }
         // A session that activates for this finds the marker already stored, and would not report it.
         self.tails.commits.notify(|listener| listener.marker_moved(user, room, seq));
-        let input =
-            if is_resend { Input::ResentMarker { room, marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
-        self.send_to_session(user, SessionMessage::Event(input));
-        true
+        self.send_to_session(user, SessionMessage::Event(Input::ResentMarker { room, marker }));
     }
     /// Sends the markers of a room's new members, and retains them in case a session moves before it has saved its marker.
     pub(crate) fn send_join_markers(&self, room: RoomId, markers: &[(UserId, ReadMarker)]) {
@@ -74,13 +72,7 @@ impl Sessions {
             if self.env.peers.is_clustered() {
                 self.env.peers.record_marker(user, room, marker);
             }
-            self.send_marker(user, room, marker, true);
-        }
-    }
-    /// Like `send_marker` for a marker that came over REST, but leaves the session passive if it can.
-    pub(crate) fn send_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker, clears_flag: bool) {
-        if !self.handle_passively(user, &Input::Read { connection: None, id: 0, room, seq: marker.seq, ordinal: marker.ordinal }) {
-            self.send_marker(user, room, marker, !clears_flag);
+            self.resend_marker(user, room, marker);
         }
     }
     /// Drops the message if the session is remote. The sender resends it to the owner once it has the new table.

@@ -56,10 +56,15 @@ pub(super) fn marker_row(user: UserId, room: RoomId, ReadMarker { seq, ordinal, 
 }
 
 impl Sessions {
-    /// Schedules the save of a marker that the session has accepted under `grant`, and sends its receipt.
-    pub(super) fn publish_marker(&self, user: UserId, grant: u64, room: RoomId, marker: ReadMarker) {
+    /// Schedules the save of a marker that the session has accepted under `grant`.
+    pub(super) fn save_marker(&self, user: UserId, grant: u64, room: RoomId, marker: ReadMarker) {
         // The marker is acknowledged, so it must not be dropped. The users' memberships limit the number.
         self.background_saves.markers.add((user, room), UnsavedMarker { marker, grant, since: Instant::now() }, usize::MAX);
+    }
+
+    /// Like `save_marker`, and sends the receipt.
+    pub(super) fn publish_marker(&self, user: UserId, grant: u64, room: RoomId, marker: ReadMarker) {
+        self.save_marker(user, grant, room, marker);
         self.delivery.send_unless_concealed(room, user, marker.seq, marker.delivered);
         self.tails.commits.notify(|listener| listener.marker_moved(user, room, marker.seq));
     }

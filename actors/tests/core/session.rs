@@ -73,6 +73,7 @@ fn print(effect: &Effect) -> String {
             format!("-> c{}: {text}", connection.index)
         }
         Effect::Receipt { room, marker: mark } => format!("-> receipt {} {} delivered {}", short(room), mark.seq, mark.delivered),
+        Effect::SaveMarker { room, marker } => format!("-> save marker {} {}", short(room), marker.seq),
         Effect::SaveStatus(status) => format!("-> save {status:?}"),
         Effect::SaveMarkers(marks) => format!("-> save {} marks", marks.len()),
         Effect::SaveDraft { room, draft_state } => format!("-> save {} {:?} {:?}", short(room), draft_state.text, draft_state.unread_from),
@@ -160,6 +161,17 @@ fn marker_from_the_previous_owner_does_not_clear_a_later_unread_flag() {
          -> receipt r5 10 delivered 10
          hadread r5 0 0 12
          -> receipt r5 10 delivered 12",
+    );
+}
+
+#[test]
+fn resent_marker_of_a_non_member_is_saved_and_its_receipt_waits_for_the_join() {
+    check(
+        "hadread r6 10 8
+         -> save marker r6 10
+         join r6 12
+         -> enter r6: c1 c2
+         -> receipt r6 10 delivered 10",
     );
 }
 

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use parking_lot::MutexGuard;
-use schema::client::{Read, Unread};
 use schema::peer::SessionRoom;
-use schema::{ClientEvent, ConnectionId, ServerEvent, SlotId, UserId};
+use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 
 use super::Subscribers;
 use super::sent_state::{Changes, SentState};
@@ -63,14 +62,13 @@ impl Subscribers {
     }
 
     /// A client shows its own change at once, and the session does not repeat it to that client.
-    pub(crate) fn record_request(&self, connection: ConnectionId, event: &ClientEvent) {
-        match event {
-            ClientEvent::Read(Read { room, .. }) | ClientEvent::Unread(Unread { room, .. }) => {
-                self.sent_state(connection).on_marker(connection, *room);
-            }
-            ClientEvent::Draft(draft) => self.sent_state(connection).on_draft(connection, draft.room, &draft.text),
-            _ => {}
-        }
+    pub(crate) fn record_own_marker(&self, connection: ConnectionId, room: RoomId) {
+        self.sent_state(connection).on_marker(connection, room);
+    }
+
+    /// Like `record_own_marker`, for a draft.
+    pub(crate) fn record_own_draft(&self, connection: ConnectionId, room: RoomId, text: &str) {
+        self.sent_state(connection).on_draft(connection, room, text);
     }
 
     pub(crate) fn start_fetch(self: &Arc<Self>, (user, session_slot): (UserId, SlotId), connection: ConnectionId, scope: Scope) -> Fetch {

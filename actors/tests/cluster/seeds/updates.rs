@@ -84,19 +84,20 @@ impl Expected {
         match update {
             Update::Read { room, seq, .. } => {
                 self.acknowledged_markers.push((room, seq, Instant::now(), socket));
-                // A REST marker clears the flag only after its response.
-                self.end_flag_change(room, socket.map(|_| None));
+                self.end_flag_change(room, None);
             }
             Update::Draft { room, text } => _ = self.drafts.insert(room, Some(text)),
             Update::Status(status) => self.chosen = status,
-            Update::Unread { room, from } => self.end_flag_change(room, Some(Some(from))),
+            Update::Unread { room, from } => self.end_flag_change(room, Some(from)),
         }
     }
 
-    fn end_flag_change(&mut self, room: RoomId, certain_flag: Option<Option<u64>>) {
+    fn end_flag_change(&mut self, room: RoomId, flag: Option<u64>) {
         let open = self.open_flag_changes.get_mut(&room).expect("the update has started");
         *open -= 1;
-        self.flags.extend(certain_flag.filter(|_| *open == 0).map(|flag| (room, flag)));
+        if *open == 0 {
+            self.flags.insert(room, flag);
+        }
     }
 
     pub fn on_given_up(&mut self, update: &Update) {
