@@ -200,7 +200,9 @@ async fn join_or_defer(
     let joined = slots.attempt(ctx, room, omission, pin!(ctx.delivery.join_with(reader, user, &session_room, connection))).await;
     match empty_if_damaged(joined)? {
         Some(Some(view)) => {
+            let stored = session_room.marker;
             let session_room = reader.with_mentions(user, session_room, &view).await;
+            ctx.subscribers.record_skipped(user, connection, stored, &session_room);
             Ok(Some(ListedRoom { state: room_state(user, &session_room, &view), deferred: None }))
         }
         Some(None) => Ok(None),

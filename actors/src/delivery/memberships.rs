@@ -88,7 +88,7 @@ impl Delivery {
             if view.online == 0 {
                 self.schedule_online_count(entry.room);
             }
-            self.correct_mentions(user, entry, connection, &view).await;
+            self.correct_room_state(user, entry, connection, &view).await;
         }
         Ok(())
     }

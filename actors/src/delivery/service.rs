@@ -78,17 +78,25 @@ impl Delivery {
         if view.online == 0 {
             self.schedule_online_count(deferred.session_room.room);
         }
-        self.correct_mentions(user, &deferred.session_room, connection, &view).await;
+        self.correct_room_state(user, &deferred.session_room, connection, &view).await;
         Ok(true)
     }
-    /// Sends the room's state again if the mentions in `entry`, which the connection has received, are not those as of `view`.
-    pub(super) async fn correct_mentions(&self, user: UserId, entry: &SessionRoom, connection: ConnectionId, view: &View) {
-        if self.reader.with_mentions(user, entry.clone(), view).await.mentions != entry.mentions {
-            self.subscribers.send_room_state(user, &self.with_mentions(user, entry.clone()).await, connection, view.removed);
+    /// Sends the room's state again if `entry`, which the connection has received, has other mentions or another marker as of `view`.
+    pub(super) async fn correct_room_state(&self, user: UserId, entry: &SessionRoom, connection: ConnectionId, view: &View) {
+        let current = self.reader.with_mentions(user, entry.clone(), view).await;
+        if current.mentions != entry.mentions || current.marker != entry.marker {
+            self.subscribers.record_skipped(user, connection, entry.marker, &current);
+            self.send_room_state(user, &current, connection, view.removed).await;
         }
     }
+    /// Sends the room's whole state, unless its last removal is no longer `removed`.
+    pub(crate) async fn send_room_state(&self, user: UserId, entry: &SessionRoom, connection: ConnectionId, removed: Option<u64>) {
+        let current = self.with_mentions(user, entry.clone()).await;
+        self.subscribers.record_skipped(user, connection, entry.marker, &current);
+        self.subscribers.send_room_state(user, &current, connection, removed);
+    }
     /// Returns `session_room` with its mentions as of the broadcast head. Repeats the lookup if the room advances meanwhile.
-    pub async fn with_mentions(&self, user: UserId, mut session_room: SessionRoom) -> SessionRoom {
+    async fn with_mentions(&self, user: UserId, mut session_room: SessionRoom) -> SessionRoom {
         const ATTEMPTS: usize = 3;
         let mut head = 0;
         for _ in 0..ATTEMPTS {

@@ -66,7 +66,10 @@ impl Delivery {
                 if !is_allowed && let Err(error) = Box::pin(self.reader.permit(user, room, Action::Signal)).await {
                     return self.refuse_signal(from, if error.code.is_temporary() { error.code.into() } else { forbidden() });
                 }
-                self.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from));
+                // After a move, the new owner may have broadcast the sender's later signals.
+                if self.reader.owner(room).is_none() {
+                    self.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from));
+                }
             }
         }
     }

@@ -52,8 +52,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             subscribers.tracer.on_remote_events(&events, &traced);
             subscribers.handle_remote_events(room, from, events.into_iter().map(Arc::new).collect());
         }
-        // Typing notices from a former owner are dropped, because no stop notice would follow.
-        PeerMessage::Ephemeral { room, event: ServerEvent::Typing(_), .. } if ctx.reader.owner(room) != Some(from) => {}
+        PeerMessage::Ephemeral { room, event, .. } if must_come_from_owner(&event) && ctx.reader.owner(room) != Some(from) => {}
         PeerMessage::Ephemeral { room, event: ServerEvent::Online(online), .. } => subscribers.handle_remote_count(room, online.count),
         PeerMessage::Ephemeral { room, event, except } => subscribers.broadcast_ephemeral_locally(room, event, except),
         PeerMessage::RoomHandover { room, state } => ctx.reader.store_handover(room, state),
@@ -130,6 +129,16 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Received { process, through } => ctx.env.peers.ledger(from, |ledger, _| ledger.on_acknowledged(process, through)),
         PeerMessage::Renew { topics } => resync::renew(ctx, from, topics),
         PeerMessage::Revoked { user, login } => ctx.handle_revoked(user, login),
+    }
+}
+
+/// A former owner's event could follow its successor's newer one, and no stop notice would follow its typing notice. A system notice may
+/// come from any node.
+fn must_come_from_owner(event: &ServerEvent) -> bool {
+    match event {
+        ServerEvent::Typing(_) | ServerEvent::Online(_) | ServerEvent::Viewers(_) => true,
+        ServerEvent::Signal(signal) => signal.user != UserId::SYSTEM,
+        _ => false,
     }
 }
 

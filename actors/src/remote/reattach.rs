@@ -78,7 +78,7 @@ async fn repair_connections(ctx: &Arc<Inbound>, user: UserId, details: &Details)
         // Only a room's whole state restores the mentions that the session no longer replays.
         for (entry, removed) in rooms.iter().zip(removals) {
             if let Some(removed) = removed.filter(|_| subscribed.contains(&entry.room)) {
-                ctx.subscribers.send_room_state(user, &ctx.delivery.with_mentions(user, entry.clone()).await, connection, removed);
+                ctx.delivery.send_room_state(user, entry, connection, removed).await;
             }
         }
     }

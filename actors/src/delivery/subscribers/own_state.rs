@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::MutexGuard;
-use schema::peer::SessionRoom;
+use schema::peer::{ReadMarker, SessionRoom};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 
 use super::Subscribers;
@@ -49,9 +49,12 @@ impl Subscribers {
         self.sent_state(connection).close(connection);
     }
 
-    pub(super) fn send_locally(&self, connection: ConnectionId, event: ServerEvent) {
+    pub(super) fn send_locally(&self, connection: ConnectionId, mut event: ServerEvent) {
         let is_own_state = matches!(event, ServerEvent::Read(_) | ServerEvent::Draft(_) | ServerEvent::Room(_));
         let mut state = is_own_state.then(|| self.sent_state(connection));
+        if let Some(state) = &state {
+            state.skip_expired(connection, &mut event);
+        }
         match (&mut state, &event) {
             (Some(state), ServerEvent::Draft(draft)) => state.on_draft(connection, draft.room, &draft.text),
             (Some(state), ServerEvent::Room(room)) => state.on_room_state(connection, room.room, &room.draft),
@@ -59,6 +62,14 @@ impl Subscribers {
             _ => {}
         }
         self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });
+    }
+
+    /// Must be called when a connection is given `shown` in place of an entry with the `stored` marker.
+    pub(crate) fn record_skipped(&self, user: UserId, connection: ConnectionId, stored: ReadMarker, shown: &SessionRoom) {
+        debug_assert!(shown.marker.seq >= stored.seq, "skipping expired messages lowered a marker");
+        if shown.marker.seq > stored.seq {
+            self.sent_state(connection).on_skipped(connection, user, shown.room, shown.marker);
+        }
     }
 
     /// A client shows its own change at once, and the session does not repeat it to that client.

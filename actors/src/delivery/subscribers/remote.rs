@@ -227,6 +227,7 @@ impl Subscribers {
         let last_online = entry.view.as_ref().map_or(0, |view| view.online);
         let online = view.online;
         if action != ViewAction::Keep {
+            debug_assert!(entry.view.as_ref().is_none_or(|old| old.head <= view.head), "the broadcast head of room {room} fell");
             entry.view = Some(Box::new(view));
         }
         if online > 0 && online != last_online {

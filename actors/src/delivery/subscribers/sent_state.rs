@@ -6,7 +6,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use schema::hash::FastMap;
-use schema::peer::SessionRoom;
+use schema::peer::{ReadMarker, SessionRoom};
 use schema::server::{Draft, Read, ReadMark};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 
@@ -27,6 +27,8 @@ pub(super) struct SentState {
     digests: FastMap<ConnectionId, Box<[u32]>>,
     /// The hashes of the drafts that are not empty.
     drafts: FastMap<ConnectionId, Vec<(RoomId, u64)>>,
+    /// The user, and the markers that were moved past expired messages. The session has the stored ones, which are lower.
+    skipped: FastMap<ConnectionId, (UserId, FastMap<RoomId, ReadMarker>)>,
     fetches: FastMap<ConnectionId, Fetches>,
 }
 
@@ -59,6 +61,8 @@ impl SentState {
         self.connections.remove(&connection);
         self.digests.remove(&connection);
         self.drafts.remove(&connection);
+        self.skipped.remove(&connection);
+        shrink_if_sparse(&mut self.skipped);
         shrink_if_sparse(&mut self.connections);
         shrink_if_sparse(&mut self.digests);
         shrink_if_sparse(&mut self.drafts);
@@ -111,6 +115,38 @@ impl SentState {
         self.set_draft(connection, room, draft);
     }
 
+    /// The connection has been sent a marker that was moved past expired messages.
+    pub fn on_skipped(&mut self, connection: ConnectionId, user: UserId, room: RoomId, marker: ReadMarker) {
+        if self.connections.contains_key(&connection) {
+            let (_, markers) = self.skipped.entry(connection).or_insert_with(|| (user, FastMap::default()));
+            let highest = markers.entry(room).or_default();
+            if marker.seq > highest.seq {
+                *highest = marker;
+            }
+        }
+    }
+
+    /// Raises the user's own marker in the frame to the one of `on_skipped`, because such a frame replaces the client's read state.
+    pub fn skip_expired(&self, connection: ConnectionId, frame: &mut ServerEvent) {
+        let Some((user, markers)) = self.skipped.get(&connection) else { return };
+        let above = |room: RoomId, seq: u64| markers.get(&room).copied().filter(|marker| marker.seq > seq);
+        match frame {
+            ServerEvent::Room(state) => {
+                if let Some(marker) = above(state.room, state.read_seq) {
+                    (state.read_seq, state.read_ordinal) = (marker.seq, marker.ordinal);
+                }
+            }
+            ServerEvent::Read(Read { room, marks }) => {
+                for mark in marks.iter_mut().filter(|mark| mark.user == *user && (mark.ordinal > 0 || mark.unread_from.is_some())) {
+                    if let Some(marker) = above(*room, mark.seq) {
+                        (mark.seq, mark.ordinal, mark.delivered) = (marker.seq, marker.ordinal, mark.delivered.max(marker.seq));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// Records the rooms of `ready`. It precedes the changes that have passed since the connection opened, so those stay in force.
     pub fn on_initial_sync(&mut self, connection: ConnectionId, rooms: &[SessionRoom]) {
         if rooms.len() > SINGLE_DIGEST_ROOMS_MAX && self.connections.contains_key(&connection) {
@@ -134,7 +170,9 @@ impl SentState {
             let SessionRoom { room, marker, unread_from, .. } = *entry;
             if has_marker(entry) && has_changed[digest_index(room, has_changed.len())] {
                 let marker = ReadMark { user, seq: marker.seq, delivered: marker.delivered, ordinal: marker.ordinal, unread_from };
-                frames.push(ServerEvent::Read(Read { room, marks: vec![marker] }));
+                let mut frame = ServerEvent::Read(Read { room, marks: vec![marker] });
+                self.skip_expired(connection, &mut frame);
+                frames.push(frame);
             }
             // An unchanged draft is not sent, because it would overwrite what the user has typed since.
             if self.draft(connection, room) != hash_of_draft(&entry.draft) {
