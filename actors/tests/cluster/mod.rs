@@ -8,6 +8,7 @@ mod interruptions;
 mod long_tails;
 mod lookups;
 mod many_rooms;
+mod markers;
 mod mentions;
 mod moves;
 mod notices;

@@ -60,6 +60,27 @@ async fn signals_wait_in_order_behind_a_slow_check_and_the_excess_is_refused() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_late_signal_does_not_follow_those_of_the_rooms_next_owner() {
+    // The signal is late on its way to the listener, or to the former owner.
+    for (from, to) in [(2, 3), (1, 2)] {
+        let (cluster, room, ann) = set_up().await;
+        cluster.node(2).attach(cluster.user_owned_by(3), 2, Vec::new()).await;
+        cluster.node(to).delay_link_from(from, Duration::from_secs(2));
+        send(&cluster, ann, room, &1);
+        settle().await;
+        cluster.move_slots(1, |_, owner| owner.0 == 2);
+        tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time, until the room is subscribed again
+        send(&cluster, ann, room, &2);
+        tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the link has caught up
+        assert_eq!(received(&cluster), [2]);
+        let at_former_owner = |command: &WorkerCommand| {
+            matches!(command, WorkerCommand::Ephemeral { event, .. } if matches!(event.event(), ServerEvent::Signal(signal) if signal.data == "1"))
+        };
+        assert_eq!(cluster.node(2).count_commands(at_former_owner), usize::from(from == 2));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_refused_signal_is_reported_and_reaches_nobody() {
     let (cluster, room, ann) = set_up().await;
     send(&cluster, ann, room, &"1".repeat(limits::SIGNAL_BYTES_MAX));

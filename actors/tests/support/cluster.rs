@@ -8,8 +8,10 @@ use cluster::link::{SimNet, Status};
 use cluster::{Kind, NodeId, Placement, Table, slot_of};
 use parking_lot::Mutex;
 use schema::client::RoomCommand;
+use schema::record::{ExpiredRange, ExpiredRanges};
 use schema::{RoomId, RoomKind, RoomSettings, SlotId, UserId};
 use store::sim::SimStore;
+use store::{Records, Write};
 use uuid::Uuid;
 
 use super::{ClusterNode, header, user};
@@ -141,6 +143,16 @@ impl TestCluster {
         // A failover has no handover, so `from` stays unset.
         table.slots.iter_mut().filter(|slot| slot.owner == NodeId(n)).for_each(|slot| *slot = Placement::new(NodeId(successor), grant));
         self.nodes.iter().filter(|node| node.id != NodeId(n)).for_each(|node| node.apply_table(&table));
+    }
+
+    /// Posts two messages in a new room, and has them expire as retention would. The last has the seq 3 and the ordinal 2.
+    pub async fn post_expired_messages(&self, room: RoomId, author: UserId) {
+        for head in [1, 2] {
+            self.nodes[0].post(author, room, head, "expired").await.unwrap();
+        }
+        let expired = ExpiredRanges { room, ranges: vec![ExpiredRange { after: 1, after_ordinal: 0, seq: 3, ordinal: 2 }] };
+        self.store.put_many(vec![Write::put(&expired, 1)]).await.unwrap();
+        self.nodes.iter().for_each(|node| node.node.reader().forget_expired_ranges(room));
     }
 
     /// Creates a group room on node `owned_by` through `entry_node`.

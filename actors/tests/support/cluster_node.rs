@@ -142,6 +142,16 @@ impl ClusterNode {
         self.cpu.pause(time);
     }
 
+    /// The messages and requests that node `from` sends in this time are handled at its end. Those of other nodes overtake them.
+    pub fn delay_link_from(&self, from: u64, time: Duration) {
+        let cpu = self.cpu.clone();
+        cpu.hold(NodeId(from));
+        tokio::spawn(async move {
+            tokio::time::sleep(time).await; // poll: paused time
+            cpu.release(NodeId(from));
+        });
+    }
+
     pub fn apply_table(&self, table: &Table) {
         if let Some(previous) = self.update_ring(table) {
             self.node.apply_table(&previous);

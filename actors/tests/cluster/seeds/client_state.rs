@@ -21,6 +21,9 @@ pub struct Room {
     pub ordinal: u64,
     /// The user's read marker, from any device.
     pub read: u64,
+    /// The marker in the last frame that stated one, and the highest in any.
+    pub last_stated: u64,
+    pub highest_stated: u64,
     pub unread_from: Option<u64>,
     pub draft: String,
     pub online: u32,
@@ -76,6 +79,7 @@ impl ClientState {
     fn apply_room_state(&mut self, state: &RoomState) {
         let room = self.rooms.entry(state.room).or_insert_with(|| Room { head: state.head, ordinal: state.ordinal, ..Room::default() });
         (room.draft, room.unread_from, room.state_head) = (state.draft.clone(), state.unread_from, state.head);
+        room.record_stated(state.read_seq);
         // The marker only rises, because this state may predate a later read.
         (room.read, room.online) = (state.read_seq.max(room.read), state.online);
     }
@@ -99,8 +103,13 @@ impl ClientState {
 }
 
 impl Room {
+    fn record_stated(&mut self, seq: u64) {
+        (self.last_stated, self.highest_stated) = (seq, self.highest_stated.max(seq));
+    }
+
     fn apply_marker(&mut self, own_user: UserId, mark: &ReadMark) {
         if mark.user == own_user && (mark.ordinal > 0 || mark.unread_from.is_some()) {
+            self.record_stated(mark.seq);
             (self.read, self.unread_from) = (mark.seq.max(self.read), mark.unread_from);
         } else if mark.user != own_user {
             let receipt = self.receipts.entry(mark.user).or_default();

@@ -145,9 +145,10 @@ impl Run {
                 for state in &listed {
                     self.check_acknowledged(user_index, state).map_err(|error| format!("{name} {error}"))?;
                     check_mentions(sim_user.user, state, &rooms[&state.room]).map_err(|error| format!("{name} {error}"))?;
+                    let expired = self.expired_through(state.room);
                     clients
                         .iter()
-                        .try_for_each(|(name, client)| check_agreement(client, state).map_err(|error| format!("{name} {error}")))?;
+                        .try_for_each(|(name, client)| check_agreement(client, state, expired).map_err(|error| format!("{name} {error}")))?;
                 }
             }
         }
@@ -158,6 +159,11 @@ impl Run {
         check_room_list(client.user, client.rooms.keys().copied(), rooms)?;
         if let Some((room, state)) = client.rooms.iter().find(|(room, state)| state.head != rooms[room].head) {
             return Err(format!("has stopped hearing {room} at {} of {}", state.head, rooms[room].head));
+        }
+        for (room, state) in &client.rooms {
+            if state.last_stated < state.highest_stated.min(self.expired_through(*room)) {
+                return Err(format!("was set back to the marker {} in {room}, before its expired messages", state.last_stated));
+            }
         }
         // Going offline takes longer than the promise allows.
         let connected = self.users.iter().enumerate().filter(|(_, other)| !other.devices.is_empty());
@@ -172,7 +178,8 @@ impl Run {
 
     fn check_acknowledged(&self, user_index: usize, state: &RoomState) -> Result<(), String> {
         let (expected, room) = (&self.users[user_index].expected, state.room);
-        let markers = expected.lowest_marker(room)..=expected.sent_markers.get(&room).copied().unwrap_or(0);
+        let expired = self.expired_through(room);
+        let markers = expected.lowest_marker(room).max(expired)..=expected.sent_markers.get(&room).copied().unwrap_or(0).max(expired);
         if !markers.contains(&state.read_seq) {
             return Err(format!("has the marker {} in {room}, expected {markers:?}", state.read_seq));
         }
@@ -266,10 +273,10 @@ fn check_mentions(user: UserId, state: &RoomState, room: &TrueRoom) -> Result<()
     Ok(())
 }
 
-/// A device may be ahead of the server by a marker that a crash has lost.
-fn check_agreement(client: &ClientState, state: &RoomState) -> Result<(), String> {
+/// A device may be ahead of the server by a marker that a crash has lost. It skips no expired messages if their lookup failed.
+fn check_agreement(client: &ClientState, state: &RoomState, expired_through: u64) -> Result<(), String> {
     let (room, shown) = (state.room, &client.rooms[&state.room]);
-    if shown.read < state.read_seq {
+    if shown.read.max(expired_through) < state.read_seq {
         return Err(format!("has the marker {} in {room}, and the server {}", shown.read, state.read_seq));
     }
     if shown.draft != state.draft {

@@ -10,6 +10,7 @@ use super::run::Run;
 use crate::support::SLOTS;
 
 const PAUSE_TIME: Duration = Duration::from_secs(3);
+const LINK_DELAYS: [Duration; 2] = [Duration::from_millis(200), Duration::from_millis(900)];
 /// Twice the time in which a healthy store normally gets a marker.
 const SAVE_TIME: Duration = Duration::from_secs(10);
 
@@ -35,6 +36,13 @@ impl Run {
             self.record(format!("{} and {} lose their connections", a.0, b.0));
             self.cluster.net.break_between(a, b);
         }
+    }
+
+    pub fn delay_link(&mut self, from: u64, to: u64) {
+        let time = self.rng.pick_from(&LINK_DELAYS).expect("there is a choice");
+        self.record(format!("the link from {from} to {to} is late by {time:?}"));
+        self.cluster.node(to).delay_link_from(from, time);
+        self.paused_until = self.paused_until.max(Instant::now() + time);
     }
 
     /// Only the node's handling of its peers stands still. It resumes under its old table.

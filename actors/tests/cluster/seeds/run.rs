@@ -36,7 +36,8 @@ pub struct Run {
     pub rng: Rng,
     pub edges: BTreeMap<NodeId, Edge>,
     pub users: Vec<SimUser>,
-    /// User 0 has created them all. The first always has all users, so that they see each other's presence.
+    /// User 0 has created them all. The first always has all users, so that they see each other's presence. The last starts with
+    /// expired messages.
     pub rooms: Vec<RoomId>,
     pub connects: Vec<(NodeId, u32, JoinHandle<Result<(), RequestError>>)>,
     /// Each with its node and user. The result is whether it succeeded.
@@ -123,6 +124,7 @@ impl Run {
             run.cluster.node(1).execute(ids[0], header(room, 0), command).await.expect("the room is created");
             run.rooms.push(room);
         }
+        run.cluster.post_expired_messages(run.rooms[ROOMS - 1], ids[0]).await;
         run
     }
 
@@ -167,6 +169,9 @@ impl Run {
         if self.rng.chance(400) {
             self.show(user_index, room);
         }
+        if self.rng.chance(150) {
+            self.delay_link(to, other);
+        }
         match self.rng.below(200) {
             0..22 => self.post(room, to),
             22..42 => self.read(user_index, room, None),
@@ -192,6 +197,11 @@ impl Run {
             194..196 => self.crash(to),
             _ => self.reassign_slots(to),
         }
+    }
+
+    /// The seq up to which the room's messages have expired.
+    pub fn expired_through(&self, room: RoomId) -> u64 {
+        if room == self.rooms[ROOMS - 1] { 3 } else { 0 }
     }
 
     fn evict(&mut self, room: RoomId) {
