@@ -110,7 +110,7 @@ impl Delivery {
     /// Forwards a local connection's message to the session owner. The request with this ID gets a response even if the
     /// message is lost. `send` returns false if it could not send the message.
     pub(crate) fn forward_to_session_owner(&self, owner: NodeId, (connection, id): (ConnectionId, u32), send: impl FnOnce() -> bool) {
-            self.env.peers.session_requests.lock().add(connection, id, owner, self.env.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
+        self.env.peers.session_requests.lock().add(connection, id, owner, self.env.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
         if !send() {
             self.fail_forwarded(|pending, _| pending.complete(connection, id).then_some((connection, id)).into_iter().collect());
         }

@@ -187,6 +187,4 @@ impl Node {
         let is_sent = self.services.env.peers.send(owner, &PeerMessage::Signal { room, user, kind, data, connection });
         is_sent.then_some(()).ok_or(ErrorCode::Unavailable.into())
     }
-
 }
-

@@ -80,7 +80,6 @@ impl Node {
             services.subscribers.send(connection, response);
         });
     }
-
 }
 
 /// Returns the marker to store, or `None` beyond the head. At the head the room's ordinal wins, because a wrong one skews the unread count.

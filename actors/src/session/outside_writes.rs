@@ -21,8 +21,8 @@ use super::{SessionMessage, Sessions};
 use crate::delivery::stored_receipts::UnsavedReceipt;
 use crate::delivery::write_buffer::{Position, WriteBuffer};
 use crate::history::Confirmation;
-use crate::routing::reconciler::CHANGES_MAX;
 use crate::routing::Change;
+use crate::routing::reconciler::CHANGES_MAX;
 
 const BACKGROUND_TASKS_MAX: usize = 10_000;
 const CONFIRMATIONS_PER_TASK: usize = 64;

@@ -73,9 +73,7 @@ async fn a_late_signal_does_not_follow_those_of_the_rooms_next_owner() {
         send(&cluster, ann, room, &2);
         tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the link has caught up
         assert_eq!(received(&cluster), [2]);
-        let at_former_owner = |command: &WorkerCommand| {
-            matches!(command, WorkerCommand::Ephemeral { event, .. } if matches!(event.event(), ServerEvent::Signal(signal) if signal.data == "1"))
-        };
+        let at_former_owner = |command: &WorkerCommand| matches!(command, WorkerCommand::Ephemeral { event, .. } if matches!(event.event(), ServerEvent::Signal(signal) if signal.data == "1"));
         assert_eq!(cluster.node(2).count_commands(at_former_owner), usize::from(from == 2));
     }
 }

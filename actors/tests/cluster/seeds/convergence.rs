@@ -146,9 +146,9 @@ impl Run {
                     self.check_acknowledged(user_index, state).map_err(|error| format!("{name} {error}"))?;
                     check_mentions(sim_user.user, state, &rooms[&state.room]).map_err(|error| format!("{name} {error}"))?;
                     let expired = self.expired_through(state.room);
-                    clients
-                        .iter()
-                        .try_for_each(|(name, client)| check_agreement(client, state, expired).map_err(|error| format!("{name} {error}")))?;
+                    clients.iter().try_for_each(|(name, client)| {
+                        check_agreement(client, state, expired).map_err(|error| format!("{name} {error}"))
+                    })?;
                 }
             }
         }
