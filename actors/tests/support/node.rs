@@ -118,10 +118,6 @@ impl TestNode {
         self.worker.ignores_removals.store(true, Ordering::Relaxed);
     }
 
-    pub fn worker_queue(&self) -> &WorkerQueue {
-        self.worker.queue.get().unwrap()
-    }
-
     /// Reports a backlog of the I/O worker.
     pub fn set_output_delay(&self, delay: std::time::Duration) {
         self.worker.queue.get().unwrap().set_delay(delay);

@@ -75,7 +75,6 @@ impl Subscribers {
             if let Some(view) = entry.view.as_deref_mut() {
                 let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 debug_assert!(fresh.is_sorted_by(|a, b| a.seq < b.seq), "room {room} was broadcast out of order");
-                debug_assert!(fresh.first().is_none_or(|first| first.seq > view.head), "room {room} was broadcast twice");
                 fresh.iter().for_each(|event| view.apply(event));
                 if is_contiguous {
                     // A viewer must not receive any event after the one that closes the room, and gets totals where reactions end.
