@@ -132,7 +132,7 @@ pub async fn send(request: RequestBuilder) -> Result<Response, String> {
 }
 
 pub async fn read_body(response: Response) -> Result<Bytes, String> {
-    outbound::read_limited(response, BYTES_MAX).await.map_err(|error| error.detail)
+    outbound::read_limited(response, BYTES_MAX).await.map_err(|error| error.message)
 }
 
 /// The error is the provider's reason, without `secrets`.

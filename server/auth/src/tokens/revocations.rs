@@ -77,7 +77,7 @@ impl Tokens {
     }
 
     /// Calls `on_new` for each revocation that is new to this node. It holds one page per shard at a time.
-    async fn load_revocations(&self, on_new: OnNew<'_>) -> Result<(), Error> {
+    pub(super) async fn load_revocations(&self, on_new: OnNew<'_>) -> Result<(), Error> {
         let now = self.env.now();
         self.load_partition(Revocation::partition(), now, on_new).await?;
         // One bucket more, for nodes whose clocks are ahead.
