@@ -104,7 +104,7 @@ impl KeyServer {
             return Ok(());
         }
         match self.host.submit_new(UserId::SYSTEM, room, RoomCommand::AnnounceDevices { user }).await {
-            Err(rejected) if rejected.code.is_temporary() => Err(rejected.into()),
+            Err(rejected) if rejected.code.is_temporary() => Err(rejected),
             _ => Ok(()),
         }
     }

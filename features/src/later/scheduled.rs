@@ -92,7 +92,7 @@ impl Scheduled {
         if let Err(error) = self.host.permit(user, message.room, Action::Post).await
             && error.reason != Some(Reason::SlowMode)
         {
-            return Err(error.into());
+            return Err(error);
         }
         if !message.attachments.is_empty() {
             self.host.permit(user, message.room, Action::Upload).await?;

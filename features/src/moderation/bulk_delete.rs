@@ -35,7 +35,7 @@ impl Moderation {
                 match result {
                     Ok(_) => deleted += 1,
                     Err(rejected) if rejected.code == ErrorCode::NotFound => {}
-                    Err(rejected) => return Err(rejected.into()),
+                    Err(rejected) => return Err(rejected),
                 }
             }
         }
@@ -72,7 +72,7 @@ impl Moderation {
                     self.host.submit_new(user, room, RoomCommand::React { target: *target, emoji: emoji.clone(), on: false }).await
                 && rejected.code.is_temporary()
             {
-                return Err(rejected.into());
+                return Err(rejected);
             }
             if seqs.len() + reactions.len() >= DELETIONS_MAX {
                 return Ok((seqs, Some(event.seq)));

@@ -233,7 +233,7 @@ impl Reports {
         let deletion = || RoomCommand::Delete { target: report.seq, reason: None };
         match self.host.submit(moderator, report.room, cmid(moderator), deletion()).await {
             Ok(_) => return Ok(()),
-            Err(rejected) if rejected.code.is_temporary() => return Err(rejected.into()),
+            Err(rejected) if rejected.code.is_temporary() => return Err(rejected),
             Err(_) => {}
         }
         let action = Action::DeleteMessage { own: report.author == moderator };

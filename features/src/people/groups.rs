@@ -81,7 +81,7 @@ impl Groups {
         match self.host.submit_new(caller, room, command).await {
             Ok(_) => Ok(true),
             Err(rejected) if rejected.code == ErrorCode::IdConflict => Ok(false),
-            Err(rejected) => Err(rejected.into()),
+            Err(rejected) => Err(rejected),
         }
     }
 

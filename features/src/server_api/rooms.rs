@@ -79,7 +79,7 @@ impl ServerRooms {
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, command).await {
                 Ok(_) => created = true,
                 Err(refusal) if refusal.code == ErrorCode::IdConflict => {}
-                Err(rejected) => return Err(rejected.into()),
+                Err(rejected) => return Err(rejected),
             }
             self.host.read_barrier(room).await?;
         }

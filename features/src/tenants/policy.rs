@@ -93,7 +93,7 @@ impl Tenants {
 
     /// Errors: `Forbidden`.
     pub async fn require(&self, user: UserId, permission: Permission) -> Result<(), RequestError> {
-        if self.permits(user, permission).await? { Ok(()) } else { Err(permission.refusal().into()) }
+        if self.permits(user, permission).await? { Ok(()) } else { Err(permission.refusal()) }
     }
 }
 

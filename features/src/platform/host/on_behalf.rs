@@ -32,12 +32,12 @@ impl Host {
         {
             return Err(error);
         }
-        Ok(self.submit(UserId::SYSTEM, room, cmid, command).await?)
+        self.submit(UserId::SYSTEM, room, cmid, command).await
     }
 
     async fn apply_limits(&self, user: UserId, action: Action, room: RoomId, cmid: Cmid) -> Result<(), RequestError> {
         if action != Action::Post {
-            return Ok(self.node.reader().decide_by_type(user, room, action).await?);
+            return self.node.reader().decide_by_type(user, room, action).await;
         }
         // Slow mode is the last restriction that is checked, and this node may not have the timers.
         if let Err(error) = self.permit(user, room, action).await

@@ -192,7 +192,7 @@ async fn append_chunk(cx: &Context, target: &mut Target, chunk: &[ImportedMessag
     let mut outcomes = Vec::with_capacity(chunk.len());
     for (imported, step) in chunk.iter().zip(steps) {
         let result = match step {
-            Step::Submit => results.next().expect("each command has a result, up to the first refusal").map_err(RequestError::from),
+            Step::Submit => results.next().expect("each command has a result, up to the first refusal"),
             Step::Skip => Ok(()),
             Step::Refuse(detail) => Err(RequestError::new(ErrorCode::NotFound, detail)),
         };
