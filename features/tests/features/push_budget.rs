@@ -112,7 +112,7 @@ impl World {
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
         let request = serde_json::from_value(json!({ "endpoint": format!("{}?{user}", service.url), "keys": keys })).unwrap();
         let login = self.store_login(user, false);
-        self.node().runtime.block_on(self.notifiers[0].add_subscription(user, login, None, request)).unwrap().info.id
+        self.node().runtime.block_on(self.notifiers[0].add_subscription(user, login, None, request)).unwrap().id
     }
 
     /// Reads past the counter.

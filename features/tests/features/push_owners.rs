@@ -80,7 +80,7 @@ impl World {
         let point: &[u8] = key.as_ref();
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
         let request = serde_json::from_value(json!({ "endpoint": address, "keys": keys })).unwrap();
-        self.notifiers[node].add_subscription(user, login.id, None, request).await.map(|added| added.info.id).map_err(|error| error.code)
+        self.notifiers[node].add_subscription(user, login.id, None, request).await.map(|added| added.id).map_err(|error| error.code)
     }
 
     fn subscribers(&self) -> Vec<UserId> {

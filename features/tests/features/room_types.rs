@@ -10,7 +10,7 @@ use schema::client::RoomCommand;
 use schema::content::{Attachment, Custom};
 use schema::error::RequestError;
 use schema::event::Message;
-use schema::record::Table;
+use schema::record::{RoomAppData, Table};
 use schema::rest::{RoomType, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
 use serde_json::{Value, json};
@@ -82,7 +82,7 @@ fn a_type_limits_its_role_from_the_rooms_creation_until_it_is_removed() {
 
         // Other writes of the room's row keep the type.
         AppData::new(host.clone()).set_room(room, Custom::default()).await.unwrap();
-        assert_eq!(rooms(host).describe(room).await.unwrap().room_type.as_deref(), Some("ticket"));
+        assert_eq!(rooms(host).get(room).await.unwrap().room_type.as_deref(), Some("ticket"));
         define(&moderation, None, "ticket", json!({ "member": { "deny": ["leave"] } })).await.unwrap();
         assert_eq!(attempt(host, customer, room, delete(target)).await, "ok");
         assert_eq!(attempt(host, customer, room, RoomCommand::Leave).await, "leave");

@@ -51,7 +51,7 @@ fn service(node: &Process) -> (Webhooks, Registry) {
 
 fn create(node: &Process, webhooks: &Webhooks, request: Value) -> Result<IntegrationId, ErrorCode> {
     let created = node.runtime.block_on(webhooks.create(serde_json::from_value(request).unwrap()));
-    created.map(|created| created.webhook.webhook.id).map_err(|error| error.code)
+    created.map(|created| created.webhook.id).map_err(|error| error.code)
 }
 
 /// The events of a busy room can be dated a little ahead of the clock.
