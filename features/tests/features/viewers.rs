@@ -80,7 +80,7 @@ fn slow_mode_gives_a_viewer_one_change_of_text_and_one_of_custom_data() {
             let custom = Custom::new(Default::default()).unwrap();
             for command in [RoomCommand::Edit { target, text: "typo".into() }, RoomCommand::EditCustom { target, custom }] {
                 submit(host, sender, room.id, command.clone()).await.unwrap();
-                let refusal = submit(host, sender, room.id, command).await.err().map(|rejected| rejected.0);
+                let refusal = submit(host, sender, room.id, command).await.err();
                 assert_eq!(refusal.is_some(), sender == viewer);
                 assert!(refusal.is_none_or(|it| it.message.starts_with("slow mode is on") && it.retry_after_ms > Some(3_000_000)));
             }
@@ -156,7 +156,7 @@ fn neither_an_owner_nor_a_backend_adds_a_user_who_is_banned_from_the_group() {
         let (room, viewer) = (open_room(host, RoomKind::Group).await, user(host).await);
         impose(&moderation, room, viewer, SanctionKind::Ban).await;
         for inviter in [room.owner, UserId::SYSTEM] {
-            let refusal = submit(host, inviter, room.id, RoomCommand::Invite { user: viewer }).await.unwrap_err().0;
+            let refusal = submit(host, inviter, room.id, RoomCommand::Invite { user: viewer }).await.unwrap_err();
             assert_eq!(refusal.message, "this account is banned here");
         }
     });

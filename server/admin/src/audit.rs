@@ -41,7 +41,6 @@ impl Entry {
             AdminCommand::KeepOnlyMasterKey { .. } => "remove_other_master_keys".to_owned(),
             AdminCommand::QueueInvitations(_) => "invite_authors".to_owned(),
             AdminCommand::ApiKey(ApiKeyAdminCommand::List) => return None,
-            AdminCommand::ApiKey(ApiKeyAdminCommand::CreateLimited(_)) => "api_key.create".to_owned(),
             AdminCommand::ApiKey(command) => format!("api_key.{}", variant_name(command)?.to_lowercase()),
             AdminCommand::Transfer(TransferCommand::Read { .. } | TransferCommand::ListImports {}) => return None,
             AdminCommand::Transfer(command) => variant_name(command)?,
