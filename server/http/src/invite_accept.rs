@@ -162,8 +162,8 @@ async fn add_member(http: &Http, link: &InviteLink, room: RoomId, user: UserId, 
     let command = if is_invitation { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
     match host.submit(creator, room, cmid, command).await {
         // The link was used before, when the user had another role.
-        Err(rejected) if rejected.0.code == ErrorCode::IdConflict => Ok(()),
-        result => result.map(drop).map_err(|rejected| rejected.0.into()),
+        Err(rejected) if rejected.code == ErrorCode::IdConflict => Ok(()),
+        result => result.map(drop).map_err(|rejected| rejected.into()),
     }
 }
 
