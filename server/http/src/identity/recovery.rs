@@ -68,9 +68,9 @@ async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> 
         items.push((Item::Email(address), recovery.suspends(recovery.email)));
     }
     let scheduled = stored_messages(http, user).await?;
-    for message in scheduled.messages.into_iter().filter(|message| message.state == ScheduledState::Waiting) {
+    for message in scheduled.messages.iter().filter(|message| message.state == ScheduledState::Waiting) {
         let is_suspended = recovery.suspends(scheduled.grant(message.id));
-        items.push((Item::Message(Box::new(message)), is_suspended));
+        items.push((Item::Message(Box::new(message.clone())), is_suspended));
     }
     let export = http.service::<Exports>()?.status(user).await?;
     if export.state == ExportState::Ready {
@@ -81,7 +81,7 @@ async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> 
 
 async fn stored_messages(http: &Http, user: UserId) -> Result<ScheduledRow, Problem> {
     let api = http.service::<Arc<ServerApi>>()?;
-    let key = ScheduledRow { user, messages: Vec::new() }.key();
+    let key = ScheduledRow { user, ..ScheduledRow::default() }.key();
     Ok(api.host.records().fetch::<ScheduledRow>(key).await?.map(|(row, _)| row).unwrap_or_default())
 }
 

@@ -28,7 +28,7 @@ pub async fn list(State(http): State<Http>, Service(webhooks): Service<Webhooks>
 
 pub async fn create(Service(webhooks): Service<Webhooks>, Body(body): Body<CreateWebhook>) -> Result<Json<CreatedWebhook>, Problem> {
     let created = webhooks.create(body).await?;
-    audit::target("webhook", created.webhook.webhook.id);
+    audit::target("webhook", created.webhook.id);
     Ok(Json(created))
 }
 
