@@ -334,7 +334,7 @@ impl Dispatcher {
     fn respond(&self, connection: ConnectionId, id: u32, response: Result<ServerEvent, RequestError>) {
         let retry_after_ms = |code: ErrorCode| code.is_temporary().then_some(READ_RETRY_MS);
         let refuse =
-            |error: RequestError| ServerEvent::Error(ErrorEvent { retry_after_ms: retry_after_ms(error.code), ..error.refusal(id) });
+            |error: RequestError| ServerEvent::Error(ErrorEvent { retry_after_ms: retry_after_ms(error.code), ..error.into_event(id) });
         self.send(connection, response.unwrap_or_else(refuse));
     }
 
