@@ -171,9 +171,10 @@ test('a ban removes the user and closes every way back until it is lifted', asyn
   await eventually(() => code(ben.ask(`/v1/rooms/${room}/messages`))).toBe('not_found');
   const link = await api.ask<{ code: string }>('POST', `/v1/workspaces/${workspace}/invites`, owner, {});
   const accept = () => outcome(ben.ask('/v1/invites/accept', { method: 'POST', body: { code: link.code } }));
-  expect([await accept(), await outcome(setRole(workspace, ben)), await outcome(setRole(workspace, ben, 'guest'))]).toEqual(
-    Array(3).fill('forbidden: this account is banned here'),
-  );
+  expect([await accept(), await outcome(setRole(workspace, ben)), await outcome(setRole(workspace, ben, 'guest'))]).toEqual([
+    'forbidden: you are banned',
+    ...Array<string>(2).fill('forbidden: this account is banned here'),
+  ]);
   expect(await outcome(owner.mod.sanction(workspace, ben.id, { kind: 'timeout', seconds: 1 }))).toContain('lift the ban first');
   await owner.mod.liftSanction(workspace, ben.id);
   expect(await accept()).toBe('ok');

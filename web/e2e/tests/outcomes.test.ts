@@ -172,6 +172,8 @@ test('a forward of a forward shows the original, also in Saved and in a quote', 
   await threadsAs(node.url, ann).save(second, forward);
   await visit('/saved');
   await row(tab, 'Forwarded: The launch is on Friday').waitFor();
+  await ann.ask(`DELETE /rooms/${general}/messages/${seq}`);
+  await row(tab, 'Forwarded a message').waitFor();
 });
 
 test('a search result from another year has its year', async () => {

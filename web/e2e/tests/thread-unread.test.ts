@@ -94,6 +94,7 @@ test("a direct conversation leads to a reply under the other person's old messag
   const room = await ben.direct(ann);
   const root = await ben.post(room, 'An old question');
   for (let number = 0; number < 30; number++) await ann.post(room, `Later message ${number}`);
+  await ann.ask(`PUT /rooms/${room}/read`, { seq: root + 30, ordinal: 31 });
   await ben.post(room, 'The answer', { thread: { root } });
   await tab.page.locator(`[data-room="${room}"]`).click();
   const pointer = tab.page.getByRole('button', { name: '1 new reply in a thread' });
