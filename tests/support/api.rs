@@ -57,7 +57,7 @@ impl TestApi {
         std::fs::write(web.path().join("assets/app-1a2b.js"), "export {}").unwrap();
         std::fs::write(web.path().join(".env"), "SECRET=1").unwrap();
         let mut auth =
-            hubbub_auth::Config { signup: hubbub_auth::SignUpPolicy::Open, passwords_waiting_max: 1000, ..auth::Config::default() };
+            hubbub_auth::Config { signup: hubbub_auth::SignUpPolicy::Open, passwords_waiting_max: 1000, ..hubbub_auth::Config::default() };
         let mut http = Config { web_dir: Some(web.path().to_owned()), ..http_config() };
         change(&mut auth, &mut http);
         let TestRouter { auth, node, router } = TestRouter::start(auth, http, directory).await;

@@ -23,7 +23,7 @@ fn seeds() -> Vec<Vec<u8>> {
 fn feed(body: &[u8]) {
     match message_text(body) {
         Ok(text) => assert!(text.len() <= body.len() * 4),
-        Err(error) => assert_readable(&error.detail),
+        Err(error) => assert_readable(&error.message),
     }
 }
 
