@@ -47,7 +47,7 @@ impl Dispatcher {
     async fn jwt_lease(&self, user: UserId, login: LoginId, token: &str) -> Result<Lease, Error> {
         let (authenticated, tenant) = self.jwt_issuers.identify(token).await?;
         let workspace = match tenant {
-            Some(name) => Some(self.tenants.find(&name).await.map_err(|error| Error::refused(error.code, error.message))?),
+            Some(name) => Some(self.tenants.find(&name).await.map_err(Error::Refused)?),
             None => None,
         };
         let linked =
