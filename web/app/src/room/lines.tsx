@@ -86,7 +86,7 @@ export function StartOfRoom({ view }: { view: View }) {
   return (
     <div className="px-5 pt-10 pb-2 md:px-7">
       {state.kind === 'direct' && state.peer ? <ProfileTrigger user={state.peer} picture><Avatar id={state.peer} size={64} /></ProfileTrigger> : state.kind === 'channel' ? <span className="inline-flex size-14 items-center justify-center rounded-2xl bg-accent-soft text-accent-text"><Icon name={state.settings.public ? 'hash' : 'lock'} size={28} /></span> : <Tile id={state.room} name={name} size={64} round />}
-      <h2 dir="auto" className="mt-3 text-start text-xl font-semibold tracking-tight wrap-anywhere">{name}</h2>
+      <h2 dir="auto" className="w-fit max-w-full mt-3 text-start text-xl font-semibold tracking-tight wrap-anywhere">{name}</h2>
       <p className="text-sm text-ink-2 wrap-anywhere">{own ? say('start.self') : state.kind === 'direct' ? say('start.direct', { name }) : state.kind === 'channel' ? say('start.channel', { name: `#${name}` }) : say('start.group')}</p>
       {state.settings.topic && <p className="text-sm text-ink-2 wrap-anywhere">{say('start.topic', { topic: state.settings.topic })}</p>}
       {state.kind === 'channel' && canAddMembers(state) && may('invite') && <button type="button" className="btn btn-quiet mt-3" onClick={actions.addPeople}><Icon name="people" size={18} />{say('invite.people')}</button>}
