@@ -58,9 +58,12 @@ impl Accounts for Users {
     }
 
     fn claim_code(&self, by: UserId, id: UserId) -> BoxFuture<'_, Result<PasswordResetCode, RequestError>> {
-        Box::pin(
-            async move { self.sign_in.create_claim_code(by, id).await.map_err(|error| RequestError::new(error.code(), error.to_string())) },
-        )
+        Box::pin(async move {
+            self.sign_in
+                .create_claim_code(by, id)
+                .await
+                .map_err(|error| RequestError { reason: error.reason(), ..RequestError::new(error.code(), error.to_string()) })
+        })
     }
 
     fn is_unclaimed(&self, id: UserId) -> BoxFuture<'_, anyhow::Result<bool>> {
