@@ -126,8 +126,8 @@ async fn find_authors(
         for (author, result) in page.iter().zip(join_all(reads).await) {
             found.push(match result {
                 Ok(user) => Ok(user),
-                Err(Problem { code: code @ (ErrorCode::NotFound | ErrorCode::Forbidden), detail, .. }) => {
-                    Err(RequestError::new(code, detail))
+                Err(Problem { code: code @ (ErrorCode::NotFound | ErrorCode::Forbidden), detail, reason, .. }) => {
+                    Err(RequestError { reason, ..RequestError::new(code, detail) })
                 }
                 Err(problem) if problem.code == ErrorCode::BadRequest => {
                     let index = messages.iter().position(|message| message.user == author.0).expect("each author has a message");
