@@ -30,14 +30,20 @@ Future<void> main(List<String> arguments) async {
   ];
   directory.deleteSync(recursive: true);
   print('load 500 rooms and $_timelineLength messages: ${_summary(loads)} ms');
-  for (final rooms in [50, 5000]) {
-    await _receive(rooms);
+  for (final (rooms, active) in [(50, 50), (5000, 50), (5000, 5000)]) {
+    await _receive(rooms, active);
   }
 }
 
 String _summary(List<double> samples) {
   final sorted = [for (final sample in samples..sort()) sample.toStringAsFixed(1)];
   return '${sorted[sorted.length ~/ 2]} (${sorted.first} to ${sorted.last})';
+}
+
+/// The process's user and system time on Linux: fields 14 and 15 in proc_pid_stat(5), in ticks of 10 ms.
+int _cpuMicroseconds() {
+  final fields = File('/proc/self/stat').readAsStringSync().split(') ').last.split(' ');
+  return (int.parse(fields[11]) + int.parse(fields[12])) * 10000;
 }
 
 /// Prints the milliseconds from the client's creation to both first values.
@@ -65,7 +71,8 @@ Future<HubbubClient> _open(_Server server, CacheStore cache) async {
   return client;
 }
 
-Future<void> _receive(int rooms) async {
+/// Each message goes to a random one of the [active] rooms.
+Future<void> _receive(int rooms, int active) async {
   final server = _Server(rooms);
   final cache = _CountingCache();
   final client = await _open(server, cache);
@@ -73,7 +80,7 @@ Future<void> _receive(int rooms) async {
   final lists = StreamIterator(client.rooms);
   await lists.moveNext();
   Future<void> receive() async {
-    server.post(1 + random.nextInt(rooms - 1));
+    server.post(1 + random.nextInt(active - 1));
     await lists.moveNext();
   }
 
@@ -81,17 +88,19 @@ Future<void> _receive(int rooms) async {
   Future<void> saved() => Future.delayed(const Duration(seconds: 2));
   final costs = <double>[];
   for (var run = 0; run < _runs; run++) {
-    final clock = Stopwatch()..start();
+    final start = _cpuMicroseconds();
     for (var count = 0; count < _messages; count++) {
       await receive();
     }
-    costs.add(clock.elapsedMicroseconds / _messages);
-    await saved();
+    costs.add((_cpuMicroseconds() - start) / _messages);
   }
+  await saved();
   cache.written = 0;
   await receive();
   await saved();
-  print('a message in $rooms rooms: ${_summary(costs)} µs, and ${cache.written ~/ 1000} KB to save');
+  print(
+    'a message in $rooms rooms, $active active: ${_summary(costs)} µs of CPU time, and ${cache.written ~/ 1000} KB to save',
+  );
   await lists.cancel();
   await client.close();
 }
