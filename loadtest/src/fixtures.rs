@@ -17,7 +17,7 @@ pub fn user(n: u8) -> UserId {
 pub fn cmid(n: u8) -> Cmid {
     Cmid::from_bytes([n; 16])
 }
-pub fn message_body(text: &str) -> EventBody {
+pub(crate) fn message_body(text: &str) -> EventBody {
     EventBody::Message(Message { text: text.to_owned(), ..Default::default() })
 }
 pub fn event(seq: u64, body: EventBody) -> Event {
@@ -58,7 +58,7 @@ pub fn ready(head: u64, ordinal: u64) -> Ready {
 }
 
 /// Serves one JSON request per response, and returns the requests. With `None`, it closes the connection instead of responding.
-pub fn http_server(responses: Vec<Option<(u16, serde_json::Value)>>) -> (SocketAddr, JoinHandle<Vec<String>>) {
+pub(crate) fn http_server(responses: Vec<Option<(u16, serde_json::Value)>>) -> (SocketAddr, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let serve = move |response: Option<(u16, serde_json::Value)>| {

@@ -32,7 +32,7 @@ pub struct RoomAccess {
 /// Decodes [`RoomAccess`] from a client and rejects unknown fields by name. Stored rooms and peers may have newer fields.
 #[derive(Deserialize)]
 #[serde(remote = "RoomAccess", deny_unknown_fields)]
-pub struct RequestedAccess {
+pub(crate) struct RequestedAccess {
     #[serde(default)]
     viewers: ViewerPolicy,
     #[serde(default)]

@@ -195,7 +195,7 @@ impl Reason {
     }
 
     /// `None` if no restriction is the cause.
-    pub fn of_denial(denial: Denial) -> Option<Self> {
+    pub(crate) fn of_denial(denial: Denial) -> Option<Self> {
         match denial {
             Denial::NotFound | Denial::Archived | Denial::Role => None,
             Denial::Sanctioned(SanctionKind::Ban) => Some(Self::Banned),

@@ -10,7 +10,7 @@ pub const ATTACHMENT_BYTES_MAX: usize = 12 * 1024;
 /// Custom data, as JSON.
 pub const CUSTOM_BYTES_MAX: usize = 4 * 1024;
 /// Well below `wire::DEPTH_MAX`, so that every block and peer message that contains custom data still decodes.
-pub const CUSTOM_DEPTH_MAX: usize = 8;
+pub(crate) const CUSTOM_DEPTH_MAX: usize = 8;
 pub const REASON_BYTES_MAX: usize = 500;
 pub const EMOJI_BYTES_MAX: usize = 64;
 /// Different reactions with text that one user can ever add to one message.

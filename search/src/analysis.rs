@@ -15,11 +15,11 @@ use crate::tokenizer::tokenize;
 /// Marks the documents that have the current derived terms. Change it with them, and history is indexed again in place.
 pub const REVISION: &str = "=r3";
 /// Marks the documents that have any derived terms.
-pub const DERIVED: &str = "=r2";
-pub const THREAD_REPLY: &str = "=thread";
-pub const FORM: &str = "~";
-pub const SYMBOLS: &str = "!";
-pub const HYPHENS: [char; 3] = ['-', '\u{2010}', '\u{2011}'];
+pub(crate) const DERIVED: &str = "=r2";
+pub(crate) const THREAD_REPLY: &str = "=thread";
+pub(crate) const FORM: &str = "~";
+pub(crate) const SYMBOLS: &str = "!";
+pub(crate) const HYPHENS: [char; 3] = ['-', '\u{2010}', '\u{2011}'];
 
 thread_local! {
     /// The derived terms of one message and their ranges, kept to save two allocations per message.
@@ -65,7 +65,7 @@ impl<'a> Text<'a> {
     }
 
     /// True for the punctuation of a mention.
-    pub fn is_inside_token(&self, span: &Range<usize>) -> bool {
+    pub(crate) fn is_inside_token(&self, span: &Range<usize>) -> bool {
         let next = self.ranges.partition_point(|(_, token)| token.end < span.end);
         self.ranges.get(next).is_some_and(|(_, token)| token.start <= span.start)
     }
@@ -76,7 +76,7 @@ impl<'a> Text<'a> {
     }
 
     /// The range before the token, or after the last token if `index` is their count. Tokens from one character (`½`) share a span.
-    pub fn gap_span(&self, index: usize) -> Range<usize> {
+    pub(crate) fn gap_span(&self, index: usize) -> Range<usize> {
         let start = index.checked_sub(1).map_or(0, |previous| self.span(previous).end);
         start..self.ranges.get(index).map_or(self.source.len(), |(_, span)| span.start.max(start))
     }
@@ -100,7 +100,7 @@ impl<'a> Text<'a> {
         gap.into()
     }
 
-    pub fn languages(&self) -> Languages {
+    pub(crate) fn languages(&self) -> Languages {
         Languages::detect(self.source, self.tokens())
     }
 
@@ -132,7 +132,7 @@ pub fn symbols(gap: &str, mut emit: impl FnMut(&str)) {
 }
 
 /// The symbols term of a filter's key before a colon. Without it, `to:me` as text would propose every message with "to me" and a link.
-pub fn key_with_colon(token: &str, next_gap: &str) -> Option<String> {
+pub(crate) fn key_with_colon(token: &str, next_gap: &str) -> Option<String> {
     (next_gap.contains(':') && KEYS.contains(&token)).then(|| format!("{token}:"))
 }
 

@@ -12,7 +12,7 @@ use crate::term::{Context, QUOTES, Term};
 use crate::verbatim;
 
 /// Bounds the work of one query. Input beyond it is ignored.
-pub const PARTS_MAX: usize = 64;
+pub(crate) const PARTS_MAX: usize = 64;
 /// A longer query is neither split nor respelled, because OpenSearch accepts only 1,024 clauses.
 const SHORT_TOKENS_MAX: usize = 64;
 

@@ -105,7 +105,7 @@ pub fn forms(word: &str, token: &str, languages: Languages, mut emit: impl FnMut
 }
 
 /// Calls `emit` with the forms of two tokens that a hyphen joins. Dates and ranges of numbers have none.
-pub fn joined_forms(left: &str, right: &str, mut emit: impl FnMut(&str)) {
+pub(crate) fn joined_forms(left: &str, right: &str, mut emit: impl FnMut(&str)) {
     if left.chars().all(char::is_alphabetic) && left.len() + right.len() <= *WORD_BYTES.end() {
         let joined = [left, right].concat();
         emit(&joined);

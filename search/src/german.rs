@@ -8,14 +8,14 @@ const INSEPARABLE_PREFIXES: [&str; 8] = ["be", "ent", "er", "ge", "uber", "unter
 const SEPARABLE_PREFIXES: [&str; 13] = ["", "ab", "an", "auf", "aus", "ein", "frei", "hoch", "mit", "nach", "um", "vor", "zu"];
 
 /// For a word that only a German verb is likely to resemble: `genehmigt`, `installiert`.
-pub fn evident_infinitive(token: &str) -> Option<String> {
+pub(crate) fn evident_infinitive(token: &str) -> Option<String> {
     let root = root(token)?;
     let is_verb = root.ends_with("ier") || root.ends_with("ig") || INSEPARABLE_PREFIXES.iter().any(|prefix| root.starts_with(*prefix));
     is_verb.then(|| inflect("", root))
 }
 
 /// For a word that is known not to be a noun: `abgesagt`, and in a German text also `fehlt`.
-pub fn infinitive(token: &str, is_german: bool) -> Option<String> {
+pub(crate) fn infinitive(token: &str, is_german: bool) -> Option<String> {
     let root = root(token)?;
     match root.split_once("ge") {
         Some((prefix, rest)) if SEPARABLE_PREFIXES.contains(&prefix) && rest.len() > 2 => Some(inflect(prefix, rest)),

@@ -40,7 +40,7 @@ pub struct Languages(u16);
 
 impl Languages {
     pub const NONE: Self = Self(0);
-    pub const GERMAN: Self = Self(1 << 1);
+    pub(crate) const GERMAN: Self = Self(1 << 1);
     /// A text too short to tell. It gets the German, French and Spanish stemmers, which also remove the endings of related languages.
     pub const UNKNOWN: Self = Self(1 << LATIN.len());
     pub const ALL: Self = Self((Self::UNKNOWN.0 << 1) - 2);
@@ -63,7 +63,7 @@ impl Languages {
         }
     }
 
-    pub fn overlaps(self, other: Self) -> bool {
+    pub(crate) fn overlaps(self, other: Self) -> bool {
         self.0 & other.0 != 0
     }
 
@@ -77,7 +77,7 @@ impl Languages {
     }
 
     /// Each stemmer with the member of this set that calls for it.
-    pub fn stemmers(self) -> impl Iterator<Item = (Algorithm, Self)> {
+    pub(crate) fn stemmers(self) -> impl Iterator<Item = (Algorithm, Self)> {
         let known = (1..LATIN.len()).map(|index| (LATIN[index].0, Self(1 << index)));
         let guessed = [German, French, Spanish].map(|algorithm| (algorithm, Self::UNKNOWN));
         known.chain(guessed).filter(move |(_, language)| self.overlaps(*language))
@@ -85,7 +85,7 @@ impl Languages {
 }
 
 /// The stemmers that apply to a word in any text.
-pub fn script_stemmers(word: &str) -> &'static [Algorithm] {
+pub(crate) fn script_stemmers(word: &str) -> &'static [Algorithm] {
     match word.chars().next().map_or(0, u32::from) {
         0..=0x24F => &[English],
         0x370..=0x3FF => &[Greek],

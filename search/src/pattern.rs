@@ -52,19 +52,19 @@ impl Phrase {
 }
 
 impl Pattern {
-    pub fn of_phrase(phrase: Phrase) -> Self {
+    pub(crate) fn of_phrase(phrase: Phrase) -> Self {
         Self { phrase, gaps: Vec::new(), stems: BTreeMap::new(), kind: Kind::Plain }
     }
 
-    pub fn of_literal(literal: String) -> Self {
+    pub(crate) fn of_literal(literal: String) -> Self {
         Self { kind: Kind::Literal(literal), ..Self::of_phrase(Phrase { tokens: Vec::new(), prefix: None }) }
     }
 
-    pub fn of_parts(parts: Vec<Vec<Self>>) -> Self {
+    pub(crate) fn of_parts(parts: Vec<Vec<Self>>) -> Self {
         Self { kind: Kind::Parts(parts), ..Self::of_phrase(Phrase { tokens: Vec::new(), prefix: None }) }
     }
 
-    pub fn verbatim(source: &str) -> Self {
+    pub(crate) fn verbatim(source: &str) -> Self {
         Self { kind: Kind::Verbatim, ..Self::exact(source) }
     }
 
@@ -80,7 +80,7 @@ impl Pattern {
     }
 
     /// These words with any symbols, or a single word in any form.
-    pub fn loose(source: &str) -> Self {
+    pub(crate) fn loose(source: &str) -> Self {
         let text = Text::new(source);
         let mut pattern = Self::exact(source);
         if text.count() > 0 {
@@ -99,23 +99,23 @@ impl Pattern {
         pattern
     }
 
-    pub fn into_prefix(mut self) -> Self {
+    pub(crate) fn into_prefix(mut self) -> Self {
         self.phrase.prefix = self.phrase.prefix.or_else(|| self.phrase.tokens.pop());
         self.stems.clear();
         self
     }
 
     /// For a phrase of several tokens. `None` if it neither starts nor ends with a number.
-    pub fn into_embedded_numbers(self) -> Option<Self> {
+    pub(crate) fn into_embedded_numbers(self) -> Option<Self> {
         let [first, .., last] = &self.phrase.tokens[..] else { return None };
         (is_number(first) || is_number(last)).then_some(Self { kind: Kind::EmbeddedNumbers, ..self })
     }
 
-    pub fn is_verbatim(&self) -> bool {
+    pub(crate) fn is_verbatim(&self) -> bool {
         self.kind == Kind::Verbatim
     }
 
-    pub fn has_symbols(&self) -> bool {
+    pub(crate) fn has_symbols(&self) -> bool {
         !self.gaps.is_empty() || matches!(self.kind, Kind::Literal(_))
     }
 
@@ -124,7 +124,7 @@ impl Pattern {
     }
 
     /// Whether [`Self::condition`] selects nothing but matches.
-    pub fn is_decided_by_index(&self) -> bool {
+    pub(crate) fn is_decided_by_index(&self) -> bool {
         self.kind == Kind::Plain && !self.has_symbols() && (self.phrase.prefix.is_none() || self.phrase.tokens.is_empty())
     }
 

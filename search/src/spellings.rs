@@ -30,7 +30,7 @@ pub fn variants(text: &str) -> Vec<Pattern> {
 }
 
 /// The other spellings of `text` on Arabic and Persian keyboards, some of which mix the two alphabets.
-pub fn lookalikes(text: &str) -> Vec<String> {
+pub(crate) fn lookalikes(text: &str) -> Vec<String> {
     let mut all = vec![text.to_owned()];
     for [arabic, persian] in LOOKALIKES {
         all = all.iter().flat_map(|spelling| [spelling.replace(persian, arabic), spelling.replace(arabic, persian)]).collect();
@@ -56,7 +56,7 @@ fn with_digits(text: &str, zero: u32) -> String {
     text.chars().map(|c| digit_value(c).and_then(|value| char::from_u32(zero + value)).unwrap_or(c)).collect()
 }
 
-pub fn is_number(text: &str) -> bool {
+pub(crate) fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 

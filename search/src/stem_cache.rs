@@ -23,7 +23,7 @@ thread_local! {
 }
 
 /// Calls `read` with the word's normalized stem.
-pub fn with_stem(algorithm: Algorithm, word: &str, read: impl FnOnce(&str)) {
+pub(crate) fn with_stem(algorithm: Algorithm, word: &str, read: impl FnOnce(&str)) {
     let index = FixedState::default().hash_one((std::mem::discriminant(&algorithm), word)) as usize % SLOTS;
     // The slot is taken out, so that `read` may stem other words.
     let mut slot = CACHE.with_borrow_mut(|cache| std::mem::take(&mut cache[index]));

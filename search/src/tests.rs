@@ -7,7 +7,7 @@ use uuid::Uuid;
 use crate::{Condition, Document, Expression, Position, index_terms};
 
 /// A query, a message that it finds, and the highlighted parts.
-pub const FOUND: &[(&str, &str, &str)] = &[
+pub(crate) const FOUND: &[(&str, &str, &str)] = &[
     ("数据库连接超时", "数据库的连接超时了", "数据库|连接超时"),
     ("数据库的连接", "连接不上数据库", "连接|数据库"),
     ("服务器重启", "服务器需要重启", "服务器|重启"),

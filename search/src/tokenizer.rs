@@ -114,7 +114,7 @@ impl<F: FnMut(&str, Range<usize>)> Splitter<F> {
 }
 
 /// Calls `emit` with each token and its byte range in `text`. A mention is one token, so its digits match no word.
-pub fn tokenize(text: &str, emit: impl FnMut(&str, Range<usize>)) {
+pub(crate) fn tokenize(text: &str, emit: impl FnMut(&str, Range<usize>)) {
     let mut splitter = Splitter { token: String::with_capacity(TOKEN_BYTES_MAX), span: 0..0, class: Class::Separator, emit };
     let mut start = 0;
     while let Some(c) = text[start..].chars().next() {

@@ -49,7 +49,7 @@ impl Script {
     }
 }
 
-pub fn is_unspaced(c: char) -> bool {
+pub(crate) fn is_unspaced(c: char) -> bool {
     Script::of_char(c) != Script::Spaced
 }
 

@@ -59,7 +59,7 @@ pub fn standalone_reason(config: &Config) -> StandaloneReason {
 
 /// Limits the store calls that users wait for, and makes the store's check fail while they are paused. Background work and the journal have
 /// their own limits.
-pub fn limit_calls(config: &Config, store: &mut data::Opened) -> Arc<dyn Records> {
+pub(crate) fn limit_calls(config: &Config, store: &mut data::Opened) -> Arc<dyn Records> {
     let timeout = Duration::from_millis(config.store.call_ms.into());
     let records = Arc::new(LimitedRecords::new(store.records.clone(), config.store.calls_max, timeout));
     let check_backend = std::mem::replace(&mut store.check, Box::new(|| Ok(())));

@@ -72,7 +72,7 @@ pub(crate) async fn transfer_handler(config: &Config, opened: Opened) -> anyhow:
 }
 
 /// Opens a handler for admin commands on offline data: a full node without listeners.
-pub async fn offline_handler(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
+pub(crate) async fn offline_handler(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let node = offline_node(config, &opened).await?;
     let Opened { records, slots, .. } = opened;
     let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;

@@ -14,7 +14,7 @@ use hubbub_telemetry::health::Health;
 use super::address::bind;
 
 /// The port opens first, so that operators can see why a node is not ready. `observer` is set once the node is serving.
-pub async fn open_port(config: &Config, health: &Health, observer: &observe::ObserverCell) -> anyhow::Result<SocketAddr> {
+pub(crate) async fn open_port(config: &Config, health: &Health, observer: &observe::ObserverCell) -> anyhow::Result<SocketAddr> {
     let metrics = hubbub_admin::metrics::install()?;
     features::task::spawn(hubbub_admin::metrics::upkeep(metrics.clone()));
     features::task::spawn(hubbub_admin::metrics::measure_runtime_lag());
@@ -36,7 +36,7 @@ pub fn observe(config: &Config, node: &Node, member: &Arc<Member>) -> anyhow::Re
 }
 
 /// Serves admin commands from the CLI for as long as the node runs.
-pub fn serve_commands(config: &Config, handler: impl ExecuteCommand) -> anyhow::Result<()> {
+pub(crate) fn serve_commands(config: &Config, handler: impl ExecuteCommand) -> anyhow::Result<()> {
     let commands = hubbub_admin::socket::bind(&config.node.data_dir).context("cannot create the admin socket")?;
     features::task::spawn(hubbub_admin::socket::serve(commands, handler));
     Ok(())

@@ -24,7 +24,7 @@ pub type Outcome = Result<Option<String>, String>;
 
 /// Each yields the name of a service and its outcome.
 #[derive(Default)]
-pub struct ServiceChecks<'a>(pub Vec<BoxFuture<'a, (String, Outcome)>>);
+pub(crate) struct ServiceChecks<'a>(pub Vec<BoxFuture<'a, (String, Outcome)>>);
 
 impl<'a> ServiceChecks<'a> {
     /// Fails if a key file cannot be used.

@@ -5,14 +5,14 @@ use std::time::Duration;
 use sd_notify::NotifyState;
 
 /// Reports readiness, and starts the watchdog pings if they are enabled.
-pub fn notify_ready() {
+pub(crate) fn notify_ready() {
     notify(NotifyState::Ready);
     if let Some(timeout) = sd_notify::watchdog_enabled() {
         features::task::spawn(ping_watchdog(timeout / 3));
     }
 }
 
-pub fn notify_stopping() {
+pub(crate) fn notify_stopping() {
     notify(NotifyState::Stopping);
 }
 

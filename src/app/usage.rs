@@ -11,7 +11,7 @@ use crate::control::memory::{Measures, Memory};
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Samples immediately, then periodically for as long as the node runs.
-pub fn sample_usage(memory: Memory, node: Node, listener: &Arc<Listener>, workers: &Arc<IoWorkers>) {
+pub(crate) fn sample_usage(memory: Memory, node: Node, listener: &Arc<Listener>, workers: &Arc<IoWorkers>) {
     sample(&memory, &node, listener, workers);
     features::task::spawn(run(memory, node, Arc::downgrade(listener), Arc::downgrade(workers)));
 }

@@ -395,7 +395,7 @@ pub enum ConfigCommand {
 }
 
 /// Overrides the cluster configuration with the command-line arguments.
-pub fn apply_join_args(cluster: &mut hubbub_config::Cluster, join: Vec<String>, token_file: Option<PathBuf>) -> anyhow::Result<()> {
+pub(crate) fn apply_join_args(cluster: &mut hubbub_config::Cluster, join: Vec<String>, token_file: Option<PathBuf>) -> anyhow::Result<()> {
     if !join.is_empty() {
         cluster.join = join;
     }
@@ -411,7 +411,7 @@ pub fn room_id(text: &str) -> Result<RoomId, &'static str> {
 }
 
 /// Converts a subcommand that maps to a single admin command, which `AddAll` and `Delete` do not.
-pub fn user_admin_command(command: UserCommand) -> anyhow::Result<AdminCommand> {
+pub(crate) fn user_admin_command(command: UserCommand) -> anyhow::Result<AdminCommand> {
     Ok(match command {
         UserCommand::AddAll { .. } => unreachable!("handled by cli::add_all"),
         UserCommand::Add { name, display, admin, password } => {
@@ -428,7 +428,7 @@ pub fn user_admin_command(command: UserCommand) -> anyhow::Result<AdminCommand> 
     })
 }
 
-pub fn room_admin_command(command: RoomCommand) -> AdminCommand {
+pub(crate) fn room_admin_command(command: RoomCommand) -> AdminCommand {
     match command {
         RoomCommand::List => AdminCommand::ListRoomsPage { cursor: None },
         RoomCommand::Repair { .. } => unreachable!("a repair takes several commands"),
@@ -448,7 +448,7 @@ impl PasswordFrom {
     pub fn file(&self) -> Option<&std::path::Path> {
         self.password_file.as_deref()
     }
-    pub fn is_stdin(&self) -> bool {
+    pub(crate) fn is_stdin(&self) -> bool {
         self.password_stdin
     }
 }

@@ -74,7 +74,7 @@ pub async fn encrypt(connection: &AdminConnection, json: bool) -> anyhow::Result
 }
 
 /// The configured storage must be complete and free of plaintext. Any in the data directory is then a copy that the store does not use.
-pub async fn warn_of_old_directory(data_dir: &Path) {
+pub(crate) async fn warn_of_old_directory(data_dir: &Path) {
     let directory = data_dir.join(DIRECTORY);
     if directory.is_dir()
         && let Ok(old) = open_directory(&directory, 0)

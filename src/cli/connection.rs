@@ -40,7 +40,7 @@ impl AdminConnection {
     }
 
     /// For imports and exports.
-    pub async fn open_for_transfers(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
+    pub(crate) async fn open_for_transfers(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
         Self::open_with(config, policy, true).await
     }
 

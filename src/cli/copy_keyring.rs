@@ -18,7 +18,7 @@ use tempfile::NamedTempFile;
 
 use crate::storage::backend;
 
-pub struct SavedKeyring {
+pub(crate) struct SavedKeyring {
     file: PathBuf,
 }
 

@@ -16,7 +16,13 @@ use super::output;
 const POLL: Duration = Duration::from_millis(250);
 
 /// Waits for the receipt if a node is running. The erasure continues if this command is interrupted.
-pub async fn delete_user(connection: &AdminConnection, config: &Config, user: String, confirmed: bool, json: bool) -> anyhow::Result<()> {
+pub(crate) async fn delete_user(
+    connection: &AdminConnection,
+    config: &Config,
+    user: String,
+    confirmed: bool,
+    json: bool,
+) -> anyhow::Result<()> {
     ensure!(confirmed, "this permanently erases the account with its messages and files; repeat the command with --yes");
     let progress = ProgressBar::new_spinner();
     let mut response = connection.execute(AdminCommand::EraseUser { user }).await?;

@@ -6,7 +6,7 @@ use hubbub_admin::AdminResponse;
 use hubbub_admin::command::{RoomEntry, UserEntry};
 use hubbub_telemetry::date_time;
 
-pub fn print_response(response: &AdminResponse, generated_password: Option<&str>, json: bool) {
+pub(crate) fn print_response(response: &AdminResponse, generated_password: Option<&str>, json: bool) {
     print(&if json { as_json(response, generated_password) } else { as_text(response, generated_password) });
 }
 
@@ -72,7 +72,7 @@ fn user_line(user: &UserEntry) -> String {
     format!("{}  {}  {:5}  {:32}  {}", user.id, date(user.created_at), admin, user.name, user.display)
 }
 
-pub fn room_line(room: &RoomEntry) -> String {
+pub(crate) fn room_line(room: &RoomEntry) -> String {
     let kind = format!("{:?}", room.kind).to_lowercase();
     format!("{}  {:9}  {}  {:8} messages  {:6} members  {}", room.room, kind, date(room.at), room.messages, room.members, room.name)
 }

@@ -16,13 +16,13 @@ const NO_LEDGER: &str = "no erasure ledger was found, so accounts that were dele
 
 /// What to do with the erasures of an installation that was restored from the same backups.
 #[derive(Clone, Copy, ValueEnum)]
-pub enum AfterRestore {
+pub(crate) enum AfterRestore {
     Repeat,
     Ignore,
 }
 
 #[derive(Default)]
-pub struct Ledgers {
+pub(crate) struct Ledgers {
     entries: Vec<LedgerEntry>,
     is_found: bool,
     /// The ledger beside the backup, if it exists.

@@ -26,14 +26,14 @@ pub fn read(from: &PasswordFrom) -> anyhow::Result<String> {
 }
 
 /// Returns the next line with its line end, or an empty string at the end of the input.
-pub fn stdin_line() -> std::io::Result<String> {
+pub(crate) fn stdin_line() -> std::io::Result<String> {
     let mut line = Vec::new();
     std::io::stdin().lock().read_until(b'\n', &mut line)?;
     Ok(hubbub_credentials::decode_text(&line)?.into_owned())
 }
 
 /// Generates a password if the command needs one and has none, and returns it for display.
-pub fn generate_if_missing(mut command: AdminCommand) -> anyhow::Result<(AdminCommand, Option<String>)> {
+pub(crate) fn generate_if_missing(mut command: AdminCommand) -> anyhow::Result<(AdminCommand, Option<String>)> {
     let (AdminCommand::AddUser { password, .. } | AdminCommand::SetPassword { password, .. }) = &mut command else {
         return Ok((command, None));
     };

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 /// Released SDKs abandon an attempt after 3 s, which must include the sync.
-pub const CLIENT_TIMEOUT_MS: u64 = 2_000;
+pub(crate) const CLIENT_TIMEOUT_MS: u64 = 2_000;
 const WAIT_MAX_MS: u64 = 8_000;
 /// Limits the memory of waiting hellos.
 pub const WAITING_MAX: usize = 8_192;
@@ -40,7 +40,7 @@ impl Backlog {
     }
 
     /// Whether a hello may wait for another `CLIENT_TIMEOUT_MS`.
-    pub fn may_stay(&mut self, waiting: usize, waited_ms: u64, now_ms: u64) -> bool {
+    pub(crate) fn may_stay(&mut self, waiting: usize, waited_ms: u64, now_ms: u64) -> bool {
         self.expire(now_ms);
         let clearable = self.starts_ms.len() * (WAIT_MAX_MS / CLIENT_TIMEOUT_MS) as usize;
         self.returning.is_empty() && waited_ms < WAIT_MAX_MS && waiting <= clearable.max(WAITING_MIN)
@@ -63,7 +63,7 @@ impl Backlog {
     }
 
     /// A client that tires of waiting starts the shedding. The queue would otherwise admit each hello just as its client gives up.
-    pub fn record_departure(&mut self, waited_ms: u64, now_ms: u64) {
+    pub(crate) fn record_departure(&mut self, waited_ms: u64, now_ms: u64) {
         if waited_ms >= CLIENT_TIMEOUT_MS {
             self.refuse(0, 0.0, now_ms);
         }

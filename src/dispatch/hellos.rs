@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use super::backlog::{Backlog, CLIENT_TIMEOUT_MS, WAITING_MAX};
 
-pub struct HelloQueue {
+pub(crate) struct HelloQueue {
     recovery: Arc<Recovery>,
     backlog: NodeMutex<Backlog>,
     /// The open connections whose hello has no response yet. Dropping the sender ends the wait.

@@ -73,7 +73,7 @@ struct Dispatcher {
 }
 
 /// Creates the event sink that all of a node's I/O workers share, and the queue in which its hellos wait.
-pub fn event_sink(
+pub(crate) fn event_sink(
     node: Node,
     services: &Services,
     auth: Auth,

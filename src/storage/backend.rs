@@ -17,7 +17,7 @@ pub async fn unlock(records: &dyn Records, config: &Config) -> anyhow::Result<Op
     Ok(keyring::open(records, config.encryption.master_key()?.as_ref()).await?.map(Arc::new))
 }
 
-pub async fn open_embedded(config: &Config, data_dir: &Path) -> anyhow::Result<Arc<Embedded>> {
+pub(crate) async fn open_embedded(config: &Config, data_dir: &Path) -> anyhow::Result<Arc<Embedded>> {
     if restore_marker(data_dir).exists() {
         bail!("the restore into {} did not finish; restore again, or empty the directory", data_dir.display());
     }
@@ -41,7 +41,7 @@ pub(crate) async fn open_remote(settings: &hubbub_config::Store) -> anyhow::Resu
 }
 
 /// Opens the records without initialising them, so the store may be empty.
-pub async fn open_records(config: &Config) -> anyhow::Result<Arc<dyn Records>> {
+pub(crate) async fn open_records(config: &Config) -> anyhow::Result<Arc<dyn Records>> {
     Ok(match config.store.backend {
         Backend::Embedded => open_embedded(config, &config.node.data_dir).await?,
         Backend::Remote => Arc::new(open_remote(&config.store).await?),

@@ -148,7 +148,7 @@ pub fn ephemeral(config: &Config, installation: InstallationId, health: &Health)
     Ok(fallback)
 }
 
-pub fn backup_of(store: &Arc<Embedded>) -> Backup {
+pub(crate) fn backup_of(store: &Arc<Embedded>) -> Backup {
     let store = store.clone();
     Arc::new(move |to| {
         let store = store.clone();
@@ -157,7 +157,7 @@ pub fn backup_of(store: &Arc<Embedded>) -> Backup {
 }
 
 /// Returns a health check that fails while the store is read-only.
-pub fn check_of(store: &Arc<Embedded>) -> Check {
+pub(crate) fn check_of(store: &Arc<Embedded>) -> Check {
     let store = store.clone();
     Box::new(move || if store.is_read_only() { Err("read-only: the disk is nearly full".into()) } else { Ok(()) })
 }
@@ -183,7 +183,7 @@ async fn identity_of(store: &Embedded) -> anyhow::Result<Option<StoreIdentity>> 
     Ok(StoreIdentity::read(store).await?.map(|(identity, _)| identity))
 }
 
-pub async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Result<Opened> {
+pub(crate) async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Result<Opened> {
     boxed(async move {
         binding::ensure_complete(identity_of(&store).await?.as_ref(), &config.node.data_dir.display().to_string())?;
         let keys = unlock(&*store, config).await?;
@@ -270,7 +270,7 @@ fn shared<S: Journal + Records>(
 }
 
 /// A database gets rare, large projection batches, because each statement has a fixed cost.
-pub fn projection_intervals(config: &Config) -> (Duration, Duration) {
+pub(crate) fn projection_intervals(config: &Config) -> (Duration, Duration) {
     match config.store.backend {
         Backend::Embedded | Backend::Remote => actors::Config::default().projection_interval,
         Backend::Cql => (Duration::from_secs(2), Duration::from_secs(10)),

@@ -23,7 +23,7 @@ async fn recorded_files(backup: &Path) -> anyhow::Result<BTreeSet<Uuid>> {
 }
 
 /// Adds the stored files that a backup omits, so that a scan also finds content that has lost its record.
-pub async fn add_remaining(config: &Config, backup: &Path) -> anyhow::Result<()> {
+pub(crate) async fn add_remaining(config: &Config, backup: &Path) -> anyhow::Result<()> {
     let Some(source) = existing_storage(config)?.filter(|_| config.files.backup) else { return Ok(()) };
     transfer(&source, &open_directory(&backup.join(DIRECTORY), config.store.reserve_bytes)?).await
 }
@@ -38,7 +38,7 @@ pub(crate) async fn lost_archives(backup: &Path, storage: &Storage) -> anyhow::R
 /// Writes the ids of stored files without a record in the backup to a list, and returns its path if there are any.
 ///
 /// Only the operator may delete them, because a live installation may share the storage.
-pub async fn list_unreferenced(backup: &Path, config: &Config) -> anyhow::Result<Option<PathBuf>> {
+pub(crate) async fn list_unreferenced(backup: &Path, config: &Config) -> anyhow::Result<Option<PathBuf>> {
     let Some(storage) = existing_storage(config)? else { return Ok(None) };
     let stored = storage.files().await?;
     let recorded = recorded_files(backup).await?;

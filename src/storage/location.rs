@@ -11,12 +11,12 @@ use hubbub_config::{Backend, Config};
 /// The file in [`cluster_dir`] that holds the slot count requested by `hubbub cluster init`.
 pub(crate) const CHOSEN_SLOTS: &str = "slots";
 
-pub fn store_dir(data_dir: &Path) -> PathBuf {
+pub(crate) fn store_dir(data_dir: &Path) -> PathBuf {
     data_dir.join("store")
 }
 
 /// Returns `None` unless the backend is the embedded store.
-pub fn embedded_store_dir(config: &Config) -> Option<PathBuf> {
+pub(crate) fn embedded_store_dir(config: &Config) -> Option<PathBuf> {
     (config.store.backend == Backend::Embedded).then(|| store_dir(&config.node.data_dir))
 }
 
@@ -26,12 +26,12 @@ pub(crate) fn restore_marker(data_dir: &Path) -> PathBuf {
 }
 
 /// Returns the directory of the node's cluster keys and Raft log.
-pub fn cluster_dir(data_dir: &Path) -> PathBuf {
+pub(crate) fn cluster_dir(data_dir: &Path) -> PathBuf {
     data_dir.join("cluster")
 }
 
 /// Returns the count requested by `hubbub cluster init`, and its file. Fails if the file exists but is invalid.
-pub fn chosen_slots(data_dir: &Path) -> anyhow::Result<Option<(u16, PathBuf)>> {
+pub(crate) fn chosen_slots(data_dir: &Path) -> anyhow::Result<Option<(u16, PathBuf)>> {
     let file = cluster_dir(data_dir).join(CHOSEN_SLOTS);
     match std::fs::read_to_string(&file) {
         Ok(text) => {
@@ -45,7 +45,7 @@ pub fn chosen_slots(data_dir: &Path) -> anyhow::Result<Option<(u16, PathBuf)>> {
 }
 
 /// Describes where the data is, for messages to the operator.
-pub fn describe_location(config: &Config) -> String {
+pub(crate) fn describe_location(config: &Config) -> String {
     match config.store.backend {
         Backend::Embedded => config.node.data_dir.display().to_string(),
         Backend::Remote => format!("the store process at {}", config.store.address),

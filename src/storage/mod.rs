@@ -6,5 +6,5 @@ pub(crate) mod backend;
 pub(crate) mod binding;
 pub mod data;
 pub(crate) mod feature_level;
-pub mod file_transfer;
+pub(crate) mod file_transfer;
 pub(crate) mod location;

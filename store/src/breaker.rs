@@ -1,12 +1,12 @@
 //! Pure. A circuit breaker. After enough consecutive failures it rejects all calls except a periodic probe.
 
 /// Consecutive failures that open the breaker.
-pub const FAILURES_MAX: u32 = 32;
+pub(crate) const FAILURES_MAX: u32 = 32;
 /// The interval between probes while the breaker is open.
 pub const PROBE_INTERVAL_MS: u64 = 1_000;
 
 #[derive(Debug)]
-pub struct Breaker {
+pub(crate) struct Breaker {
     failures: u32,
     failures_max: u32,
     /// While the breaker is open, the time of the next probe.

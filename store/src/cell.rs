@@ -13,7 +13,7 @@ pub struct Cell {
 }
 
 /// Returns whether a stamped write replaces the current row: the higher stamp wins, and a delete wins a tie.
-pub fn stamped_wins(current: Option<&Cell>, stamp: u64, deletes: bool) -> bool {
+pub(crate) fn stamped_wins(current: Option<&Cell>, stamp: u64, deletes: bool) -> bool {
     match current {
         None => true,
         Some(cell) if stamp == cell.stamp => deletes && cell.value.is_some(),
@@ -21,7 +21,7 @@ pub fn stamped_wins(current: Option<&Cell>, stamp: u64, deletes: bool) -> bool {
     }
 }
 
-pub fn max_wins(current: Option<&Cell>, stamp: u64) -> bool {
+pub(crate) fn max_wins(current: Option<&Cell>, stamp: u64) -> bool {
     current.is_none_or(|cell| stamp > cell.stamp)
 }
 

@@ -8,7 +8,7 @@ use schema::record::LastGrant;
 use crate::{Error, Expect, Put, Records, RecordsExt};
 
 /// Returns a grant above `above` and every earlier grant. An attempt with an unknown outcome may skip a number, which is harmless.
-pub async fn take_grant(records: &impl Records, above: u64) -> Result<u64, Error> {
+pub(crate) async fn take_grant(records: &impl Records, above: u64) -> Result<u64, Error> {
     loop {
         let last = match records.fetch::<LastGrant>(LastGrant::key_of()).await {
             Ok(last) => last,

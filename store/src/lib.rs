@@ -2,7 +2,7 @@
 //!
 //! This crate knows nothing about room rules, actors or client connections. No driver type appears in a public signature.
 
-pub mod breaker;
+pub(crate) mod breaker;
 pub mod cell;
 mod clock;
 pub mod conformance;

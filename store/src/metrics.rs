@@ -56,7 +56,7 @@ impl Default for Metrics {
 }
 
 /// Read counters by table. A row read and a range read each count once.
-pub struct ReadCounters(Vec<Counter>);
+pub(crate) struct ReadCounters(Vec<Counter>);
 
 impl ReadCounters {
     pub fn new() -> Self {

@@ -59,7 +59,7 @@ impl From<&RoomHead> for Position {
 
 impl Position {
     /// Whether [`Self::replace_next`] needs the installation's users.
-    pub fn needs_users(self, room: RoomId) -> bool {
+    pub(crate) fn needs_users(self, room: RoomId) -> bool {
         self.seq == 0 && room.is_direct()
     }
 

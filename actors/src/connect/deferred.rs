@@ -29,7 +29,7 @@ pub(super) fn defer(ctx: &Connector, connection: ConnectionId, waiting: WaitingC
 }
 
 /// Returns the worst result for each slot.
-pub async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, waiting: WaitingConnection) -> HashMap<SlotId, Verdict> {
+pub(crate) async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, waiting: WaitingConnection) -> HashMap<SlotId, Verdict> {
     let WaitingConnection { user, rooms, budget } = waiting;
     let mut verdicts = HashMap::new();
     let attachment = ctx.presence.attachments(user).into_iter().find(|attachment| attachment.connection == connection);

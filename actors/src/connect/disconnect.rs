@@ -36,7 +36,7 @@ pub fn detach(ctx: &Connector, user: UserId, connection: ConnectionId) {
 }
 
 /// Detaches a local or remote connection of a user whose session this node owns. `since_ms` is when it was lost.
-pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: ConnectionId, since_ms: u64) {
+pub(crate) fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: ConnectionId, since_ms: u64) {
     // A repeated notification (see `initial_sync.rs`) must not restart the offline delay.
     if !ctx.presence.has(user, connection) {
         return;

@@ -55,7 +55,7 @@ struct InitialSync {
 }
 
 /// Attaches the connection and queues its initial sync. On failure, detaches it and returns the refusal to send to the client.
-pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), RequestError> {
+pub(crate) async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), RequestError> {
     let started = Instant::now();
     let ConnectRequest { user, login, connection, .. } = request;
     ctx.subscribers.track_connection(connection, ctx.env.router.session_slot(user));
@@ -75,7 +75,7 @@ pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> R
 }
 
 /// Attaches a local or remote connection of a user whose session this node owns.
-pub async fn attach_at_session_owner(
+pub(crate) async fn attach_at_session_owner(
     ctx: &Arc<Connector>,
     user: UserId,
     attachment: Attachment,
@@ -271,7 +271,12 @@ async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> R
 /// mentions to the connection.
 ///
 /// Fails with `unavailable` if the session owner does not respond or cannot serve the session.
-pub async fn try_attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
+pub(crate) async fn try_attach(
+    ctx: &Arc<Connector>,
+    user: UserId,
+    attachment: Attachment,
+    again: bool,
+) -> Result<Vec<SessionRoom>, ErrorCode> {
     request_attachment(ctx, user, attachment, again).await.unwrap_or_else(|| {
         schedule_late_detach(ctx, user, attachment.connection);
         Err(ErrorCode::Unavailable)

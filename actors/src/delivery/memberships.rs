@@ -52,7 +52,7 @@ impl Delivery {
     }
 
     /// Subscribes those of the user's connections that lack the room, and sends them its state.
-    pub async fn add_room_to_connections(&self, user: UserId, entry: &SessionRoom, connections: Vec<ConnectionId>) {
+    pub(crate) async fn add_room_to_connections(&self, user: UserId, entry: &SessionRoom, connections: Vec<ConnectionId>) {
         for connection in connections {
             self.add_missing_rooms(user, std::slice::from_ref(entry), connection).await;
         }

@@ -35,7 +35,7 @@ impl Delivery {
         }
     }
 
-    pub fn receive_notice(&self, to: Audience, kind: String, data: String) {
+    pub(crate) fn receive_notice(&self, to: Audience, kind: String, data: String) {
         let signal = |room| ServerEvent::Signal(Signal { room, user: UserId::SYSTEM, kind: kind.clone(), data: data.clone() });
         match to {
             Audience::User(user) => {

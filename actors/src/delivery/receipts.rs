@@ -56,7 +56,7 @@ impl Delivery {
     }
 
     /// Sends a member's receipt to the room's other members.
-    pub fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
+    pub(crate) fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         let Some(owner) = self.reader.owner(room) else { return self.accept_receipt(room, user, seq, delivered) };
         let is_sent = self.forward_receipt(owner, room, user, seq, delivered);
         if seq > 0 && !is_sent {

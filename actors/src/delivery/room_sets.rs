@@ -10,7 +10,7 @@ use store::locks::{SHARDS, Sharded, shard_of};
 /// One user's sorted room numbers and an optional payload, in one allocation because there is one set per user. The first word holds the
 /// room count (lower half) and the payload's length in bytes (upper half). The room numbers, the payload's tag and the payload follow.
 #[derive(Clone, Debug, Default)]
-pub struct RoomSet(Box<[u32]>);
+pub(crate) struct RoomSet(Box<[u32]>);
 
 impl RoomSet {
     fn new(numbers: &[u32]) -> Self {
@@ -58,7 +58,7 @@ impl Deref for RoomSet {
 /// Assigns reference-counted numbers to the rooms of the users in the presence table. A number is its index in the room's shard times
 /// `SHARDS`, plus that shard's index. It may stand for another room as soon as its last reference is released.
 #[derive(Debug, Default)]
-pub struct RoomInterner(Sharded<Shard>);
+pub(crate) struct RoomInterner(Sharded<Shard>);
 
 #[derive(Debug, Default)]
 struct Shard {

@@ -55,7 +55,7 @@ impl Delivery {
     }
 
     /// `table` is the version of the slot table that the sender routed by.
-    pub async fn serve_rpc(&self, request: RoomRpc, table: u64) -> PeerResponse {
+    pub(crate) async fn serve_rpc(&self, request: RoomRpc, table: u64) -> PeerResponse {
         if !self.reader.wait_until_served(self.reader.slot(request.room), table, TAKEOVER_WAIT).await {
             return PeerResponse::NotOwner;
         }

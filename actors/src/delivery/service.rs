@@ -38,11 +38,11 @@ impl Delivery {
         }
     }
     /// Applies changes in the online counts of rooms, caused by users whose sessions this node owns.
-    pub fn update_online_counts(&self, counts: OnlineDeltas) {
+    pub(crate) fn update_online_counts(&self, counts: OnlineDeltas) {
         counts.into_iter().for_each(|(room, is_online)| self.relay.update_online(room, is_online));
     }
     /// Schedules a broadcast of the room's online count for a new subscriber. Only the room's owner broadcasts it.
-    pub fn schedule_online_count(&self, room: RoomId) {
+    pub(crate) fn schedule_online_count(&self, room: RoomId) {
         if self.reader.owner(room).is_none() {
             self.relay.schedule_count(room);
         }

@@ -48,7 +48,7 @@ impl Delivery {
     }
 
     /// Sends the current counts of a room to a member's connection that has begun to show it.
-    pub fn send_counts(&self, user: UserId, connection: ConnectionId, room: RoomId) {
+    pub(crate) fn send_counts(&self, user: UserId, connection: ConnectionId, room: RoomId) {
         self.subscribers.unmute_counts(room);
         let Some(view) = self.subscribers.view(room) else { return };
         if view.online > 0 {

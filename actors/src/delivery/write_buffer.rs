@@ -75,7 +75,7 @@ impl<P: Position> WriteBuffer<P> {
         true
     }
 
-    pub fn count_partitions(&self) -> usize {
+    pub(crate) fn count_partitions(&self) -> usize {
         let count = |shard: &BTreeMap<P::Key, P>| {
             let mut previous = None;
             shard.keys().map(P::partition).filter(|partition| previous.replace(*partition) != Some(*partition)).count()

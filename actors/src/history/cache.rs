@@ -26,7 +26,7 @@ type RoleKey = (RoomId, u64, UserId);
 /// Few enough that each can hold several pages of the maximum size.
 const PAGE_SHARDS: usize = 8;
 
-pub struct PageCache {
+pub(crate) struct PageCache {
     pages: Cache<PageKey, Arc<rest::Page>>,
     encoded: Cache<(PageKey, Format), EncodedPage>,
     roles: Cache<RoleKey, Option<Role>>,

@@ -38,7 +38,7 @@ impl<'a> LatestEdits<'a> {
     }
 
     /// The event without its text, if one of the edits has replaced that text.
-    pub fn supersede(&self, event: &Event) -> Option<Event> {
+    pub(crate) fn supersede(&self, event: &Event) -> Option<Event> {
         let message = event.body.edited().unwrap_or(event.seq);
         event.superseded_by(self.0.get(&message)?)
     }

@@ -100,7 +100,7 @@ impl Reader {
     }
 
     /// Takes the snapshot that the previous owner sent of a local room, with the room's current head.
-    pub fn take_handover(&self, room: RoomId) -> Option<(RoomSnapshot, u64)> {
+    pub(crate) fn take_handover(&self, room: RoomId) -> Option<(RoomSnapshot, u64)> {
         let snapshot = self.env.peers.handovers.lock().take(room)?;
         let slot = self.slot(room);
         let (head, _) = self.tails.slot(slot).head(room, self.env.ring.placement(slot).grant);

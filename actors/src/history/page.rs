@@ -52,7 +52,13 @@ impl Reader {
     }
 
     /// Like `page_of`, but returns the encoded page.
-    pub async fn encoded_page_of(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Result<EncodedPage, RequestError> {
+    pub(crate) async fn encoded_page_of(
+        &self,
+        view: &View,
+        user: UserId,
+        query: PageQuery,
+        format: Format,
+    ) -> Result<EncodedPage, RequestError> {
         let room = query.room;
         let span = self.span_for(view, user, query).await?;
         Ok(self.cache.encoded(room, view, span, format, self.read_page(room, view, span)).await.map_err(code_of)?)

@@ -177,7 +177,7 @@ impl Reader {
 }
 
 /// Completes the scan of a partition. `rows` is its first page, read with the limit `ROOMS_PAGE`.
-pub async fn with_remaining_rows(records: &dyn Records, mut rows: Vec<Row>) -> Result<Vec<Row>, store::Error> {
+pub(crate) async fn with_remaining_rows(records: &dyn Records, mut rows: Vec<Row>) -> Result<Vec<Row>, store::Error> {
     let mut page_len = rows.len();
     while page_len == ROOMS_PAGE {
         let last = &rows[rows.len() - 1].key;
@@ -205,7 +205,7 @@ pub fn room_list(user: UserId) -> Range {
 }
 
 /// Merges room list rows with `recent`, which must have been read before the rows. Fails with `Corrupt` if a row cannot be decoded.
-pub fn rooms_in(rows: &[Row], mut recent: Vec<MembershipChange>) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
+pub(crate) fn rooms_in(rows: &[Row], mut recent: Vec<MembershipChange>) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
     let mut rooms = BTreeMap::new();
     for row in rows {
         let row: RoomListEntry = decode(row)?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use schema::{Event, RoomId, UserId};
 
 #[derive(Debug, Default)]
-pub struct OpenBlock {
+pub(crate) struct OpenBlock {
     events: VecDeque<Arc<Event>>,
     bytes: usize,
 }

@@ -6,7 +6,7 @@ use store::Error;
 
 /// The error of the latest attempt, if it failed.
 #[derive(Debug, Default)]
-pub struct LastFailure(Mutex<Option<Error>>);
+pub(crate) struct LastFailure(Mutex<Option<Error>>);
 
 impl LastFailure {
     pub fn get(&self) -> Option<Error> {

@@ -8,7 +8,7 @@ use schema::hash::FastMap;
 const ROOMS_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default)]
-pub struct HeadCache {
+pub(crate) struct HeadCache {
     /// The most recently updated rooms. When this map is full it replaces `older`, whose entries are evicted.
     newer: FastMap<RoomId, u64>,
     older: FastMap<RoomId, u64>,

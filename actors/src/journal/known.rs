@@ -35,7 +35,7 @@ impl KnownRoom {
         Some(members.binary_search_by_key(&user, |(member, _)| *member).ok().map(|index| members[index].1))
     }
 
-    pub fn set_members(&mut self, members: impl Iterator<Item = (UserId, Role)>) {
+    pub(crate) fn set_members(&mut self, members: impl Iterator<Item = (UserId, Role)>) {
         let mut members: Vec<_> = members.take(MEMBERS_MAX + 1).collect();
         members.sort_unstable_by_key(|(user, _)| *user);
         self.members = (members.len() <= MEMBERS_MAX).then(|| members.into());

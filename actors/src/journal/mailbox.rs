@@ -12,7 +12,7 @@ use super::budget::Reservation;
 use super::core::Input;
 
 /// Takes a room's admitted events like [`SlotMessage::Submit`], but bypasses the mailbox when the slot is free.
-pub trait Submitter: Send + Sync {
+pub(crate) trait Submitter: Send + Sync {
     fn submit(&self, activation: u16, from: ActorId, room: RoomId, events: Vec<Arc<Event>>);
 }
 

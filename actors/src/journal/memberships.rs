@@ -9,7 +9,7 @@ use store::locks::NodeMutex;
 pub type MembershipChange = (RoomId, Option<Role>, u64);
 
 /// Maximum users that this node lists to its peers as having unprojected changes. With more, it sends no list.
-pub const LISTED_USERS_MAX: usize = 1_024;
+pub(crate) const LISTED_USERS_MAX: usize = 1_024;
 
 #[derive(Debug, Default)]
 pub struct Memberships(NodeMutex<Index>);
@@ -60,11 +60,11 @@ impl Index {
 
 impl Memberships {
     /// Returns each user's changes, in the order given, and the slots covered.
-    pub fn for_users(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<MembershipChange>>, SlotSet) {
+    pub(crate) fn for_users(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<MembershipChange>>, SlotSet) {
         self.0.lock().for_users(users)
     }
     /// Like `for_users`, and also lists all users who have changes, unless there are more than `LISTED_USERS_MAX`.
-    pub fn for_users_with_listing(
+    pub(crate) fn for_users_with_listing(
         &self,
         users: impl IntoIterator<Item = UserId>,
     ) -> (Vec<Vec<MembershipChange>>, SlotSet, Option<Vec<UserId>>) {

@@ -31,7 +31,7 @@ impl RoomTail {
         self.events.push(event.clone());
     }
 
-    pub fn drop_through(&mut self, seq: u64) {
+    pub(crate) fn drop_through(&mut self, seq: u64) {
         self.notable.drain(..position(&self.notable, seq + 1));
         self.events.drain(..position(&self.events, seq + 1));
         self.keys.retain(|(_, key_seq)| *key_seq > seq);

@@ -96,7 +96,7 @@ impl Tail {
     }
 
     /// Waits until the slot is served under this grant.
-    pub async fn wait_until_open(&self, grant: u64) {
+    pub(crate) async fn wait_until_open(&self, grant: u64) {
         loop {
             let progress = self.progress();
             if self.is_open(grant) {
@@ -131,7 +131,7 @@ impl Tail {
     }
 
     /// Records a fence request. If the takeover succeeds, it counts as the first ownership confirmation.
-    pub fn record_fence(&self, grant: u64, requested_at: Instant) {
+    pub(crate) fn record_fence(&self, grant: u64, requested_at: Instant) {
         self.inner.write().fenced = Some((grant, requested_at));
     }
     /// Records that a store call made at `requested_at` showed no higher grant.
@@ -147,7 +147,7 @@ impl Tail {
         inner.grant == Some(grant) && inner.confirmed.is_some_and(|requested_at| since.is_none_or(|since| requested_at > since))
     }
     /// Records that the store knows a higher grant, so this one can never be confirmed again.
-    pub fn mark_superseded(&self, grant: u64) {
+    pub(crate) fn mark_superseded(&self, grant: u64) {
         let mut inner = self.inner.write();
         inner.superseded = inner.superseded.max(Some(grant));
     }
@@ -164,7 +164,7 @@ impl Tail {
         let inner = self.inner.read();
         inner.is_caught_up && inner.grant == Some(grant)
     }
-    pub async fn lock_confirmation(&self) -> MutexGuard<'_, ()> {
+    pub(crate) async fn lock_confirmation(&self) -> MutexGuard<'_, ()> {
         self.confirmation_lock.lock().await
     }
 
@@ -175,7 +175,7 @@ impl Tail {
         (head.filter(|_| inner.grant == Some(grant)), inner.heads.generation())
     }
     /// Caches a head that was read from the store after `head` returned `generation`.
-    pub fn cache_head(&self, grant: u64, generation: u64, (room, head): (RoomId, u64)) {
+    pub(crate) fn cache_head(&self, grant: u64, generation: u64, (room, head): (RoomId, u64)) {
         let mut inner = self.inner.write();
         if inner.grant == Some(grant) {
             inner.heads.insert_loaded(room, head, generation);
@@ -217,7 +217,7 @@ impl Tail {
     }
 
     /// Returns the heads and the watermark for the slot's next owner.
-    pub fn handover_state(&self) -> PeerResponse {
+    pub(crate) fn handover_state(&self) -> PeerResponse {
         let inner = self.inner.read();
         let is_recent_owner = inner.grant.is_some() || inner.closed.is_some_and(|closed| closed.elapsed() < WATERMARK_TTL);
         PeerResponse::HandOver {
@@ -291,7 +291,7 @@ impl Tail {
     }
 
     /// Returns the room's applied events above the watermark, in order, if the slot is served under this grant.
-    pub fn room_events(&self, room: RoomId, grant: u64) -> Option<Vec<Arc<Event>>> {
+    pub(crate) fn room_events(&self, room: RoomId, grant: u64) -> Option<Vec<Arc<Event>>> {
         self.read_room(room, grant, |tail| tail.events().to_vec())
     }
     /// Like `room_events`, but of the plain messages outside `messages` it includes at most the first and the last event.

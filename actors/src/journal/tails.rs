@@ -35,7 +35,7 @@ impl Tails {
         &self.by_slot
     }
 
-    pub fn largest_bytes(&self) -> usize {
+    pub(crate) fn largest_bytes(&self) -> usize {
         self.by_slot.iter().map(|tail| tail.bytes()).max().unwrap_or(0)
     }
 }

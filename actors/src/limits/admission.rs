@@ -79,10 +79,10 @@ impl Admission {
         })
     }
 
-    pub fn node_bytes(&self) -> usize {
+    pub(crate) fn node_bytes(&self) -> usize {
         self.node.bytes.load(Ordering::Relaxed)
     }
-    pub fn largest_slot_bytes(&self) -> usize {
+    pub(crate) fn largest_slot_bytes(&self) -> usize {
         self.slots.iter().map(|slot| slot.bytes.load(Ordering::Relaxed)).max().unwrap_or(0)
     }
 }

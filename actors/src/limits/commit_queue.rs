@@ -18,7 +18,7 @@ const SLOW_HOLD_MS: u64 = 1_000;
 const LIMIT_MIN: usize = 1_024;
 
 #[derive(Debug, Default)]
-pub struct CommitQueue {
+pub(crate) struct CommitQueue {
     pending: AtomicUsize,
     window_start_ms: AtomicU64,
     answered: AtomicUsize,

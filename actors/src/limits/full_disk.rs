@@ -14,7 +14,7 @@ use tokio::time::Instant;
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(15));
 
 #[derive(Default)]
-pub struct FullDisk {
+pub(crate) struct FullDisk {
     /// Spares other requests the lock and the clock.
     may_be_paused: AtomicBool,
     /// The end and length of the last pause.

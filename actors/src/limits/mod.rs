@@ -18,7 +18,7 @@ pub(crate) fn overloaded_error() -> RequestError {
 /// The retry delay suggested to a client after a temporary rejection.
 pub const RETRY_MS: u32 = 250;
 /// The suggested retry delay when the whole node is overloaded.
-pub const RETRY_NODE_MS: u32 = 1_000;
+pub(crate) const RETRY_NODE_MS: u32 = 1_000;
 
 /// Returns the bytes that a pending request counts for, which are at least those of the resulting event.
 pub(crate) fn weight(command: &RoomCommand) -> usize {

@@ -7,10 +7,10 @@
 use schema::RoomId;
 use schema::hash::FastMap;
 
-pub const TARGET_DELAY_MS: u32 = 100;
+pub(crate) const TARGET_DELAY_MS: u32 = 100;
 /// Below this pressure every request is admitted, and none needs to be recorded.
-pub const PRESSURE_MIN: f32 = 0.25;
-pub const PRESSURE_EXTREME: f32 = 3.0;
+pub(crate) const PRESSURE_MIN: f32 = 0.25;
+pub(crate) const PRESSURE_EXTREME: f32 = 3.0;
 /// Pressure has lasted if it was seen for this long, without a longer gap than `GAP_MS`.
 const LASTING_MS: u64 = 200;
 const GAP_MS: u64 = 100;

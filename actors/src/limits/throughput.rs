@@ -8,7 +8,7 @@ use std::time::Duration;
 /// Long enough to contain responses even if a CPU quota lets the node run only in bursts.
 const WINDOW_MS: u64 = 1_000;
 /// A backlog counts only if most responses take this long. Requests that wait for a slot's takeover then do not hold up the other slots.
-pub const STALLED: Duration = Duration::from_millis(500);
+pub(crate) const STALLED: Duration = Duration::from_millis(500);
 /// Refusals shorten the wait, and must not end for that reason alone.
 const STALLED_HOLD_MS: u64 = 5_000;
 /// A backlog that gets no response at all for this long counts too, because the first slow responses could take many seconds.
@@ -17,7 +17,7 @@ const SILENCE_MS: u64 = 2_000;
 const PER_SECOND_MIN: usize = 8;
 
 #[derive(Debug, Default)]
-pub struct Throughput {
+pub(crate) struct Throughput {
     window_start_ms: u64,
     answered: usize,
     stalled: usize,

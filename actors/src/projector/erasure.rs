@@ -16,7 +16,7 @@ use crate::history::{empty_if_damaged, erased, removes_text};
 /// Edits of a message that are read per store call. The first call is shared with other messages.
 const FIRST_EDITS_PAGE: usize = 16;
 const EDITS_PAGE: usize = 1_000;
-pub const REMOVALS_PER_READ: usize = 64;
+pub(crate) const REMOVALS_PER_READ: usize = 64;
 
 /// Writes the rows for the removals among `events`.
 pub async fn apply(records: &dyn Records, events: &[Event], keeps_edit_history: bool) -> Result<(), Error> {
@@ -32,7 +32,7 @@ async fn apply_through(records: &dyn Records, events: &[Event], keeps_edit_histo
 }
 
 /// Erases messages and their edits as a deletion does, but without an event. History ends at `last_seq`.
-pub async fn erase_messages(records: &dyn Records, messages: &[Event], last_seq: u64) -> Result<(), Error> {
+pub(crate) async fn erase_messages(records: &dyn Records, messages: &[Event], last_seq: u64) -> Result<(), Error> {
     let mut deletions = Vec::new();
     let mut last_edits = Vec::new();
     for message in messages {

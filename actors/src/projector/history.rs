@@ -56,6 +56,6 @@ fn mention_rows(event: &Event, writes: &mut Vec<Write>) {
 }
 
 /// Sort key, after the target, of one edit among all edits of a message.
-pub fn edit_sort(seq: u64) -> Vec<u8> {
+pub(crate) fn edit_sort(seq: u64) -> Vec<u8> {
     [b"h".as_slice(), &seq.to_be_bytes()].concat()
 }

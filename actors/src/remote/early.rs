@@ -36,7 +36,7 @@ pub struct EarlyMessages {
 }
 
 impl EarlyMessages {
-    pub fn handle_or_hold(&self, ctx: &Arc<Inbound>, slot: SlotId, received: ReceivedMessage, message: PeerMessage) {
+    pub(crate) fn handle_or_hold(&self, ctx: &Arc<Inbound>, slot: SlotId, received: ReceivedMessage, message: PeerMessage) {
         if !is_early(ctx, slot, &received) && !self.has_held.load(Ordering::Acquire) {
             return handle_message(ctx, received.from.node, received.table, message);
         }
@@ -52,7 +52,7 @@ impl EarlyMessages {
     }
 
     /// Handles the messages whose table has arrived or whose wait has expired. Holds the lock so that new messages stay behind them.
-    pub fn release_ready(&self, ctx: &Arc<Inbound>) {
+    pub(crate) fn release_ready(&self, ctx: &Arc<Inbound>) {
         let mut held = self.held.lock();
         for entry in std::mem::take(&mut *held) {
             if entry.since.elapsed() < HOLD_TIMEOUT && is_early(ctx, entry.slot, &entry.received) {

@@ -36,7 +36,7 @@ use crate::session::Sessions;
 use crate::telemetry::hot::HotRooms;
 use early::EarlyMessages;
 use rescan::Rescans;
-pub use rescan::retry_confirmations;
+pub(crate) use rescan::retry_confirmations;
 use resubscriptions::Resubscriptions;
 pub use resync::apply_table;
 pub(crate) use resync::apply_table_yielding;
@@ -89,7 +89,7 @@ impl Inbound {
         self.env.peers.start(&handler);
         maintenance::spawn(self);
     }
-    pub fn handle_revoked(&self, user: UserId, login: LoginId) {
+    pub(crate) fn handle_revoked(&self, user: UserId, login: LoginId) {
         if let Some(callback) = self.on_revoked.get() {
             callback(login);
         }

@@ -89,7 +89,7 @@ fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> bool {
 }
 
 /// Sends this node's unconfirmed changes again, if it has any.
-pub fn retry_confirmations(ctx: &Arc<Inbound>) -> Option<JoinHandle<()>> {
+pub(crate) fn retry_confirmations(ctx: &Arc<Inbound>) -> Option<JoinHandle<()>> {
     let ctx = ctx.confirmations.has_unconfirmed_changes().then(|| ctx.clone())?;
     Some(tokio::spawn(async move {
         let local = ctx.clone();

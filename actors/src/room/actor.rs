@@ -54,7 +54,7 @@ impl RoomMessage {
     }
 
     /// For a room that has moved: returns the requests of local users for rerouting, and responds `Moved` to forwarded ones.
-    pub fn into_local_requests(self) -> Vec<Request> {
+    pub(crate) fn into_local_requests(self) -> Vec<Request> {
         let Self::Requests(requests) = self else { return Vec::new() };
         let keep_local = |Request { user, header, command, responder }| {
             responder.keep_if_local().map(|responder| Request { user, header, command, responder })
@@ -88,7 +88,7 @@ impl PendingRequest {
     }
 }
 
-pub struct RoomActor;
+pub(crate) struct RoomActor;
 
 pub struct State {
     ctx: Arc<Rooms>,

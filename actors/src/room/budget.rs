@@ -39,7 +39,7 @@ pub enum Cost {
 }
 
 /// Whether the request counts against a budget. Removing one's own content never does: it is bounded by what was admitted before.
-pub fn is_metered(state: &State, request: &RoomRequest, facts: &[Fact]) -> bool {
+pub(crate) fn is_metered(state: &State, request: &RoomRequest, facts: &[Fact]) -> bool {
     let is_server = request.user == UserId::SYSTEM || request.user == UserId::ASSISTANT;
     if !state.access.admits_signed_in() || is_server || state.members.role(request.user).is_some() {
         return false;
@@ -109,7 +109,7 @@ impl Meter {
     }
 
     /// Whether the user was refused lately, and so is known not to be a moderator.
-    pub fn has_refused(&self, user: UserId, now: u64) -> bool {
+    pub(crate) fn has_refused(&self, user: UserId, now: u64) -> bool {
         self.viewers.get(&user).is_some_and(|viewer| viewer.role_known_until > now)
     }
 

@@ -34,7 +34,7 @@ pub fn check(state: &State, encrypted: Option<&Ciphertext>) -> Result<(), Reques
 }
 
 /// The server's record of a call holds only what the server knows anyway, so it needs no encryption.
-pub fn is_call_record(sender: UserId, message: &Message) -> bool {
+pub(crate) fn is_call_record(sender: UserId, message: &Message) -> bool {
     sender == UserId::SYSTEM && message.custom.as_ref().is_some_and(|custom| custom.field("call").is_some())
 }
 

@@ -17,7 +17,7 @@ pub fn workspace(facts: &Facts, workspace: RoomId, user: UserId) -> Check<(Works
 }
 
 /// Added users must have accounts, or a mistyped ID would stay a member for ever. Workspace members need no such check.
-pub fn require_accounts(facts: &Facts, users: &[UserId], reason: &'static str) -> Check<()> {
+pub(crate) fn require_accounts(facts: &Facts, users: &[UserId], reason: &'static str) -> Check<()> {
     if users.is_empty() {
         return Ok(());
     }
@@ -32,7 +32,7 @@ pub fn require_accounts(facts: &Facts, users: &[UserId], reason: &'static str) -
 }
 
 /// Errors: `not_found` if a user is not in the workspace, or the fact that must be fetched first.
-pub fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
+pub(crate) fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
     match facts.iter().find_map(|fact| match fact {
         Fact::WorkspaceMembers { workspace: id, users: queried, are_members } if *id == workspace && *queried == users => {
             Some(*are_members)
@@ -46,7 +46,7 @@ pub fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<Us
 }
 
 /// The author of the message at `target`. Errors: `not_found` if there is no such message or it is deleted.
-pub fn message_author(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
+pub(crate) fn message_author(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
     if target == 0 || target > state.head {
         return refuse(ErrorCode::NotFound);
     }

@@ -16,7 +16,7 @@ impl Members {
         self.rows.get(&user).and_then(|(role, _)| *role)
     }
     /// The seq of the event that set a current member's role.
-    pub fn role_seq(&self, user: UserId) -> Option<u64> {
+    pub(crate) fn role_seq(&self, user: UserId) -> Option<u64> {
         self.rows.get(&user).and_then(|(role, seq)| role.and(Some(*seq)))
     }
     pub fn count(&self) -> u32 {
@@ -56,7 +56,7 @@ impl Members {
     }
 
     /// Drops the rows of former members. Safe once no older event can arrive.
-    pub fn prune_former_members(&mut self) {
+    pub(crate) fn prune_former_members(&mut self) {
         self.rows.retain(|_, (role, _)| role.is_some());
     }
 }

@@ -44,7 +44,7 @@ impl Default for RoomMemory {
 
 impl RoomMemory {
     /// `None` while the rooms have always fitted.
-    pub fn age_limit(&self) -> Option<Duration> {
+    pub(crate) fn age_limit(&self) -> Option<Duration> {
         self.age.lock().map(|(age, set_at)| age + set_at.elapsed())
     }
 
@@ -77,7 +77,7 @@ impl RoomUsage {
         self.share.replace_bytes(std::mem::replace(&mut self.bytes, bytes), bytes);
     }
 
-    pub fn set_roughly(&mut self, bytes: u64) {
+    pub(crate) fn set_roughly(&mut self, bytes: u64) {
         if bytes.abs_diff(self.bytes) >= REPORT_STEP_BYTES {
             self.set(bytes);
         }

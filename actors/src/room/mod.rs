@@ -32,7 +32,8 @@ pub(crate) mod service;
 mod state;
 mod validate;
 
-pub use actor::{Request, RoomActor, RoomMessage};
+pub(crate) use actor::RoomActor;
+pub use actor::{Request, RoomMessage};
 pub use core::{Core, Effect, Fact, Input, Need, Outcome, RoomRequest};
 pub use members::Members;
 pub use references::{reference_to, resolve_references};

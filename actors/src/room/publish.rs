@@ -16,7 +16,7 @@ impl Rooms {
     }
 
     /// Like [`Self::publish`], but sends the senders' responses ahead of the events.
-    pub fn publish_with_responses(self: &Arc<Self>, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
+    pub(crate) fn publish_with_responses(self: &Arc<Self>, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
         // Remote sessions go first, because an acknowledged client may at once connect to another node and must find the room there.
         self.sessions.notify_members(events, |user| self.env.router.session_owner(user).is_some());
         self.subscribers.broadcast_with_responses(room, events, responses);

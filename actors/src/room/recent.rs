@@ -65,7 +65,7 @@ pub struct Recent {
 
 impl Recent {
     /// Undoes `drop_events`, except for the events themselves. `cmids` are those of the events up to `head`, oldest first.
-    pub fn restore_index(&mut self, cmids: &[Cmid], head: u64, at: u64) {
+    pub(crate) fn restore_index(&mut self, cmids: &[Cmid], head: u64, at: u64) {
         let first = head + 1 - cmids.len() as u64;
         self.evicted = cmids.iter().map(|&cmid| Evicted { cmid, at }).collect();
         self.by_cmid = cmids.iter().copied().zip(first..).collect();
@@ -73,7 +73,7 @@ impl Recent {
     }
 
     /// Keeps only the notes of the newest events, and returns their cmids.
-    pub fn drop_events(&mut self) -> Box<[Cmid]> {
+    pub(crate) fn drop_events(&mut self) -> Box<[Cmid]> {
         let cmids = self.newest_cmids();
         let last_forgotten = self.head - cmids.len() as u64;
         let retained = self.events.iter().filter_map(|event| Some((event.seq, Note::of(event)?)));
@@ -84,7 +84,7 @@ impl Recent {
     }
 
     /// False only if the index covers every event after `as_of`, and none of them edits `target`.
-    pub fn may_have_edit(&self, target: u64, as_of: u64) -> bool {
+    pub(crate) fn may_have_edit(&self, target: u64, as_of: u64) -> bool {
         let edit = Note::Edit { target };
         self.head - self.indexed_count() as u64 > as_of
             || self.events.iter().rev().take_while(|event| event.seq > as_of).any(|event| Note::of(event) == Some(edit))
@@ -185,7 +185,7 @@ impl Recent {
     }
 
     /// `seq_of` knows all events from this seq to the head.
-    pub fn indexed_first(&self) -> Option<u64> {
+    pub(crate) fn indexed_first(&self) -> Option<u64> {
         let count = self.indexed_count() as u64;
         (count > 0).then(|| self.head + 1 - count)
     }

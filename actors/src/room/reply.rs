@@ -93,7 +93,7 @@ impl Responder {
         !matches!(self.destination, None | Some(Destination::Node { .. }))
     }
     /// Whether the response takes the same path as the room's events, and must precede them.
-    pub fn is_ordered_with_events(&self) -> bool {
+    pub(crate) fn is_ordered_with_events(&self) -> bool {
         matches!(self.destination, Some(Destination::Connection { .. } | Destination::Node { .. }))
     }
     /// Returns the response for a connection or a node. A caller in this process gets its response immediately instead.
@@ -117,7 +117,7 @@ impl Responder {
     }
 
     /// For a moved room, whose next owner decides: responds `Moved` to a forwarded request, and returns a local one for rerouting.
-    pub fn keep_if_local(mut self) -> Option<Self> {
+    pub(crate) fn keep_if_local(mut self) -> Option<Self> {
         self.end_commit();
         let Some(Destination::Node { node, token }) = self.destination else { return Some(self) };
         self.destination = None;

@@ -34,7 +34,7 @@ impl From<RequestError> for Verdict {
 pub type Check<T> = Result<T, Verdict>;
 
 /// The client claims a head above the room's: another room's head, or a forged one.
-pub const AFTER_EXCEEDS_HEAD: &str = "field `after`: exceeds the room's head";
+pub(crate) const AFTER_EXCEEDS_HEAD: &str = "field `after`: exceeds the room's head";
 
 pub fn refuse<T>(reason: impl Into<RequestError>) -> Check<T> {
     Err(Verdict::Refuse(reason.into()))

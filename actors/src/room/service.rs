@@ -69,13 +69,13 @@ impl Rooms {
     }
 
     /// Sends a message to the room's local actor. For a passive room, the directory queues the message and the slot actor starts the room.
-    pub fn send_to_room(&self, room: RoomId, message: RoomMessage) {
+    pub(crate) fn send_to_room(&self, room: RoomId, message: RoomMessage) {
         if self.directory.send(room, message) == SendOutcome::Wake {
             let _ = self.env.router.slot(self.reader.slot(room)).cast(SlotMessage::WakeRoom(room));
         }
     }
     /// Sends local users' requests to the room, in order, wherever it is owned.
-    pub fn route_requests(&self, room: RoomId, requests: Vec<Request>) {
+    pub(crate) fn route_requests(&self, room: RoomId, requests: Vec<Request>) {
         if requests.is_empty() {
             return;
         }
@@ -85,7 +85,7 @@ impl Rooms {
         }
     }
     /// Sends requests to a room that this node owns.
-    pub fn submit_local(&self, room: RoomId, mut requests: Vec<Request>) {
+    pub(crate) fn submit_local(&self, room: RoomId, mut requests: Vec<Request>) {
         if self.full_disk.is_paused() {
             for request in requests.extract_if(.., |request| !is_removal(&request.command)) {
                 request.responder.refuse(ErrorCode::ReadOnly, None);
@@ -98,7 +98,7 @@ impl Rooms {
         self.send_to_room(room, RoomMessage::Requests(requests));
     }
     /// Reroutes the requests that were queued for a room that has moved.
-    pub fn reroute_queued(&self, room: RoomId) {
+    pub(crate) fn reroute_queued(&self, room: RoomId) {
         let requests: Vec<Request> = self.directory.remove(room).into_iter().flat_map(RoomMessage::into_local_requests).collect();
         self.route_requests(room, requests);
     }

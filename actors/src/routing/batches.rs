@@ -24,7 +24,7 @@ impl MessageBatches {
     }
 
     /// Limits each node's messages to `bytes_max`, keeping those with the lowest keys. Returns the others.
-    pub fn take_excess<K: Ord>(&mut self, bytes_max: usize, key: impl Fn(&PeerMessage) -> K) -> Vec<PeerMessage> {
+    pub(crate) fn take_excess<K: Ord>(&mut self, bytes_max: usize, key: impl Fn(&PeerMessage) -> K) -> Vec<PeerMessage> {
         let mut excess = Vec::new();
         for messages in self.0.values_mut().filter(|messages| messages.iter().map(size_bound).sum::<usize>() > bytes_max) {
             messages.sort_by_cached_key(&key);

@@ -13,7 +13,7 @@ use schema::hash::FastMap;
 const SHARDS: usize = 64;
 
 /// Releases the memory of a map that has mostly emptied after a burst.
-pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V, impl BuildHasher>) {
+pub(crate) fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V, impl BuildHasher>) {
     if map.capacity() > 16 && map.len() * 4 < map.capacity() {
         map.shrink_to(map.len() * 2);
     }
@@ -63,7 +63,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     }
 
     /// Like `send`, but returns false for a passive actor, which reads the change from the store when it activates.
-    pub fn send_if_active(&self, key: K, message: M) -> bool {
+    pub(crate) fn send_if_active(&self, key: K, message: M) -> bool {
         let mut shard = self.shard(key).lock();
         match shard.get_mut(&key) {
             Some(Entry::Active(actor)) => drop(actor.cast(message)),
@@ -73,11 +73,11 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
         true
     }
 
-    pub fn is_passive(&self, key: K) -> bool {
+    pub(crate) fn is_passive(&self, key: K) -> bool {
         !self.shard(key).lock().contains_key(&key)
     }
 
-    pub fn finish_activation(&self, key: K, actor: ActorRef<M>) {
+    pub(crate) fn finish_activation(&self, key: K, actor: ActorRef<M>) {
         let mut shard = self.shard(key).lock();
         if let Some(Entry::Activating(queue)) = shard.get_mut(&key) {
             for message in std::mem::take(queue) {
@@ -88,7 +88,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     }
 
     /// Sends `last` to the actor and queues later messages until `finish_passivation`.
-    pub fn start_passivation(&self, key: K, last: M) {
+    pub(crate) fn start_passivation(&self, key: K, last: M) {
         let mut shard = self.shard(key).lock();
         if let Some(Entry::Active(actor)) = shard.get(&key) {
             let actor = actor.clone();
@@ -98,7 +98,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     }
 
     /// Called by the actor when it handles that last message. Returns true if it may stop; otherwise it becomes active again.
-    pub fn finish_passivation(&self, key: K, is_idle: bool) -> bool {
+    pub(crate) fn finish_passivation(&self, key: K, is_idle: bool) -> bool {
         let mut shard = self.shard(key).lock();
         let Some(Entry::Passivating(actor, queue)) = shard.get_mut(&key) else { return false };
         if is_idle && queue.is_empty() {
@@ -144,7 +144,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
         keys
     }
 
-    pub fn for_each_active(&self, mut visit: impl FnMut(K, &ActorRef<M>)) {
+    pub(crate) fn for_each_active(&self, mut visit: impl FnMut(K, &ActorRef<M>)) {
         for shard in &self.shards {
             for (key, entry) in shard.lock().iter() {
                 if let Entry::Active(actor) = entry {

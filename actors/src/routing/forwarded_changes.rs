@@ -15,10 +15,10 @@ const TTL_MS: u64 = 10_000;
 
 /// Each slot with the time at which it expires.
 #[derive(Debug, Default)]
-pub struct ForwardedChanges(HashMap<UserId, Vec<(SlotId, u64)>>);
+pub(crate) struct ForwardedChanges(HashMap<UserId, Vec<(SlotId, u64)>>);
 
 /// The users whose membership a request of `sender` can change.
-pub fn affected_users(sender: UserId, command: &RoomCommand) -> Vec<UserId> {
+pub(crate) fn affected_users(sender: UserId, command: &RoomCommand) -> Vec<UserId> {
     match command {
         RoomCommand::Join | RoomCommand::Leave => vec![sender],
         RoomCommand::Invite { user } | RoomCommand::Kick { user } | RoomCommand::Role { user, .. } => vec![*user],

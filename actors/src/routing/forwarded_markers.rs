@@ -17,7 +17,7 @@ const SHARD_MARKERS_PER_GIB: usize = 2_048;
 const MARKERS_PER_USER_MAX: usize = 1_000;
 
 #[derive(Debug, Default)]
-pub struct ForwardedMarkers {
+pub(crate) struct ForwardedMarkers {
     users: FastMap<UserId, Vec<ForwardedMarker>>,
     count: usize,
 }

@@ -13,7 +13,7 @@ use crate::journal::weight;
 use crate::telemetry::metrics::metrics;
 
 /// A room that has been idle for longer is not handed over, and a received snapshot expires after this time.
-pub const HANDOVER_TTL: Duration = Duration::from_secs(10);
+pub(crate) const HANDOVER_TTL: Duration = Duration::from_secs(10);
 /// The limit on received snapshots. Further ones are dropped.
 const BYTES_MAX: usize = 16 << 20;
 
@@ -21,7 +21,7 @@ const BYTES_MAX: usize = 16 << 20;
 const SENT_BYTES_PER_SECOND_MAX: usize = 2 << 20;
 
 /// Limits the rate of snapshot bytes, with a burst of one second.
-pub struct HandoverBudget {
+pub(crate) struct HandoverBudget {
     since: Instant,
     /// Its unit of time is the time in which one byte may be sent.
     limiter: RateLimiter,
@@ -38,7 +38,7 @@ impl HandoverBudget {
 }
 
 #[derive(Default)]
-pub struct RoomHandovers {
+pub(crate) struct RoomHandovers {
     rooms: HashMap<RoomId, (Instant, RoomSnapshot)>,
     bytes: usize,
 }

@@ -10,7 +10,7 @@ use schema::UserId;
 const BATCH_MAX: usize = 256;
 
 /// The waiting users and their responders, for each node with an RPC in flight.
-pub struct LookupBatches<T>(HashMap<NodeId, Vec<(UserId, T)>>);
+pub(crate) struct LookupBatches<T>(HashMap<NodeId, Vec<(UserId, T)>>);
 
 impl<T> Default for LookupBatches<T> {
     fn default() -> Self {

@@ -26,13 +26,13 @@ mod unconfirmed;
 
 pub(crate) use batches::MessageBatches;
 pub(crate) use forwarded_markers::ForwardedMarker;
-pub use handovers::HANDOVER_TTL;
+pub(crate) use handovers::HANDOVER_TTL;
 pub(crate) use links::send_batches;
 pub(crate) use outages::STALL_SECONDS;
 pub use peers::{FORWARD_TIMEOUT_MS, FRAME_BYTES, Peers, RecentMemberships};
 pub(crate) use peers::{LinkEvent, PeerReceiver, REQUEST_DEADLINE};
 pub use pending::{Due, Pending};
 pub use router::Router;
-pub use session_requests::PendingSessionRequests;
+pub(crate) use session_requests::PendingSessionRequests;
 pub use transport::PeerTransport;
 pub(crate) use unconfirmed::{Change, UnconfirmedChanges};

@@ -6,7 +6,7 @@ use cluster::NodeId;
 use schema::UserId;
 
 #[derive(Debug, Default)]
-pub struct NotificationTracker {
+pub(crate) struct NotificationTracker {
     /// Peers that did not respond to a membership lookup.
     unreachable: HashSet<NodeId>,
     /// The users of those lookups.

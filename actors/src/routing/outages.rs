@@ -5,11 +5,11 @@ use std::collections::{HashMap, HashSet};
 use cluster::NodeId;
 
 /// A room whose owner has been out of reach for this long counts as stalled. An ordinary failover is shorter.
-pub const STALL_SECONDS: u32 = 5;
+pub(crate) const STALL_SECONDS: u32 = 5;
 
 /// For how many consecutive seconds the outbound link to each slot owner has been down. A pause of this process counts as one.
 #[derive(Debug, Default)]
-pub struct UnreachableOwners(HashMap<NodeId, u32>);
+pub(crate) struct UnreachableOwners(HashMap<NodeId, u32>);
 
 impl UnreachableOwners {
     /// Must be called once a second.

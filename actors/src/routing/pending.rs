@@ -75,7 +75,7 @@ impl<A> Pending<A> {
     pub fn mark_unsent(&mut self, requests: &[Forwarded]) {
         self.unsent.extend(requests.iter().map(|request| request.token).filter(|token| self.waiting.contains_key(token)));
     }
-    pub fn has_unsent(&self) -> bool {
+    pub(crate) fn has_unsent(&self) -> bool {
         !self.unsent.is_empty()
     }
     pub fn is_empty(&self) -> bool {

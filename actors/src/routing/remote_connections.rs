@@ -13,7 +13,7 @@ const INDEX_BITS: u32 = u32::BITS - WORKER_BITS;
 
 /// Every node whose connections were seen since start-up, by index.
 #[derive(Default)]
-pub struct RemoteConnections(RwLock<Vec<NodeId>>);
+pub(crate) struct RemoteConnections(RwLock<Vec<NodeId>>);
 
 impl RemoteConnections {
     /// Panics: if the connection does not fit in `2^10` workers of `2^22` connections.

@@ -48,11 +48,11 @@ impl Router {
         (owner != self.ring.node()).then_some(owner)
     }
     /// The current grant of the user's session slot.
-    pub fn session_grant(&self, user: UserId) -> u64 {
+    pub(crate) fn session_grant(&self, user: UserId) -> u64 {
         self.ring.placement(self.session_slot(user)).grant
     }
     /// Whether this node has owned the user's session continuously since `grant`.
-    pub fn owns_session(&self, user: UserId, grant: u64) -> bool {
+    pub(crate) fn owns_session(&self, user: UserId, grant: u64) -> bool {
         let placement = self.ring.placement(self.session_slot(user));
         placement.owner == self.ring.node() && placement.grant == grant
     }

@@ -8,7 +8,7 @@ use schema::ConnectionId;
 
 /// Limited by the number of requests that each connection may have in flight.
 #[derive(Debug, Default)]
-pub struct PendingSessionRequests(BTreeMap<(ConnectionId, u32), (NodeId, u64)>);
+pub(crate) struct PendingSessionRequests(BTreeMap<(ConnectionId, u32), (NodeId, u64)>);
 
 impl PendingSessionRequests {
     pub fn add(&mut self, connection: ConnectionId, id: u32, owner: NodeId, deadline_ms: u64) {

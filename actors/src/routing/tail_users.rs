@@ -12,7 +12,7 @@ use schema::UserId;
 use crate::journal::LISTED_USERS_MAX;
 
 #[derive(Debug, Default)]
-pub struct TailUsers {
+pub(crate) struct TailUsers {
     nodes: HashMap<NodeId, PeerUsers>,
     /// The newest table version seen on a notification.
     newest_table: u64,

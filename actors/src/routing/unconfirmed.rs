@@ -30,7 +30,7 @@ impl Change {
     }
 
     /// The form in `PeerRequest::ConfirmChanges`.
-    pub fn to_wire(self) -> (UserId, RoomId, u64) {
+    pub(crate) fn to_wire(self) -> (UserId, RoomId, u64) {
         match self {
             Self::Membership { user, room, seq } => (user, room, seq),
             Self::Marker { user, room, seq } => (user, room, seq | MARKER_FLAG),
@@ -39,7 +39,7 @@ impl Change {
         }
     }
 
-    pub fn from_wire((user, room, seq): (UserId, RoomId, u64)) -> Self {
+    pub(crate) fn from_wire((user, room, seq): (UserId, RoomId, u64)) -> Self {
         match seq {
             0 => Self::Unannounced { user },
             u64::MAX => Self::ClearUnread { user, room },
@@ -58,7 +58,7 @@ const RECEIVED_TTL: Duration = Duration::from_secs(120);
 const CONFIRMED_TTL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct UnconfirmedChanges {
+pub(crate) struct UnconfirmedChanges {
     pub changes: Vec<Change>,
     /// The session slots of the changes that exceeded `CHANGES_MAX`.
     pub slots: BTreeSet<SlotId>,
@@ -97,7 +97,7 @@ impl UnconfirmedChanges {
 
 /// The notifications that this node received from other nodes, with the time at which each is forgotten.
 #[derive(Debug, Default)]
-pub struct ReceivedChanges(HashMap<Change, Instant>);
+pub(crate) struct ReceivedChanges(HashMap<Change, Instant>);
 
 impl ReceivedChanges {
     pub fn record(&mut self, change: Change, now: Instant) {

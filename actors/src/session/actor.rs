@@ -57,7 +57,7 @@ pub enum SessionMessage {
     Leave(Arc<watch::Sender<()>>),
 }
 
-pub struct SessionActor;
+pub(crate) struct SessionActor;
 
 pub struct State {
     ctx: Arc<Sessions>,

@@ -107,7 +107,7 @@ impl SessionCache {
         CacheGeneration(self.generation.load(SeqCst))
     }
     /// The generation for an activating session, taken before it reads anything. `None`: the store may still lack a recent mention.
-    pub fn generation_for(&self, user: UserId) -> Option<CacheGeneration> {
+    pub(crate) fn generation_for(&self, user: UserId) -> Option<CacheGeneration> {
         let shard = self.shard(user);
         Some(self.generation()).filter(|_| shard.has_no_recent_notice(user, |notice| notice.is_mention))
     }
@@ -146,7 +146,7 @@ impl SessionCache {
     }
 
     /// Removes the memberships and mentions from the snapshot unless `generation` is still current.
-    pub fn drop_stale_updates(&self, snapshot: SessionSnapshot, generation: CacheGeneration) -> SessionSnapshot {
+    pub(crate) fn drop_stale_updates(&self, snapshot: SessionSnapshot, generation: CacheGeneration) -> SessionSnapshot {
         SessionSnapshot { room_updates: snapshot.room_updates.filter(|_| self.is_current(generation)), ..snapshot }
     }
 
@@ -161,7 +161,7 @@ impl SessionCache {
     }
 
     /// Records a notification that the user's session may not handle.
-    pub fn record_notification(&self, user: UserId, is_mention: bool, now: Instant) {
+    pub(crate) fn record_notification(&self, user: UserId, is_mention: bool, now: Instant) {
         let shard = &mut *self.shard(user);
         if let Some(entry) = shard.users.get_mut(&user) {
             entry.generation = None;
@@ -175,23 +175,28 @@ impl SessionCache {
         }
     }
     /// Returns false if a retry of the session's load is already scheduled.
-    pub fn start_retry(&self, user: UserId) -> bool {
+    pub(crate) fn start_retry(&self, user: UserId) -> bool {
         self.shard(user).retrying.insert(user)
     }
-    pub fn finish_retry(&self, user: UserId) {
+    pub(crate) fn finish_retry(&self, user: UserId) {
         self.shard(user).retrying.remove(&user);
     }
     /// Invalidates all cached memberships and mentions, because notifications may have been lost.
-    pub fn invalidate_updates(&self) {
+    pub(crate) fn invalidate_updates(&self) {
         self.generation.fetch_add(1, SeqCst);
     }
     /// Records whether notifications are being received from all slot owners.
-    pub fn set_coverage(&self, is_complete: bool, now: Instant) {
+    pub(crate) fn set_coverage(&self, is_complete: bool, now: Instant) {
         self.uncovered_since.rcu(|since| (!is_complete).then(|| since.clone().unwrap_or_else(|| Arc::new(now))));
     }
 
     /// Removes the matching snapshots of `grant`, and returns as many as fit in `bytes_max` for the new owner.
-    pub fn take_for_handover(&self, filter: impl Fn(UserId) -> bool, grant: u64, bytes_max: usize) -> Vec<(UserId, SessionSnapshot)> {
+    pub(crate) fn take_for_handover(
+        &self,
+        filter: impl Fn(UserId) -> bool,
+        grant: u64,
+        bytes_max: usize,
+    ) -> Vec<(UserId, SessionSnapshot)> {
         let mut removed: Vec<(UserId, CacheEntry)> = Vec::new();
         for mut shard in self.shards.each() {
             let users = shard.users.iter().filter(|(user, entry)| entry.grant == grant && filter(**user));
@@ -206,7 +211,7 @@ impl SessionCache {
         fitting.filter_map(|(user, entry)| Some((user, self.decode(&entry, grant)?))).collect()
     }
     /// Stores the previous owner's snapshots. `generation` is from when they were requested.
-    pub fn put_handed_over(&self, sessions: Vec<(UserId, SessionSnapshot)>, grant: u64, generation: CacheGeneration, now: Instant) {
+    pub(crate) fn put_handed_over(&self, sessions: Vec<(UserId, SessionSnapshot)>, grant: u64, generation: CacheGeneration, now: Instant) {
         for (user, snapshot) in sessions {
             self.put(user, grant, snapshot.room_updates.is_some().then_some(generation), &snapshot, now);
         }

@@ -17,7 +17,7 @@ use super::replay::RecentMentions;
 pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{ReadChange, Rooms};
 
-pub fn beyond_head_error() -> RequestError {
+pub(crate) fn beyond_head_error() -> RequestError {
     RequestError::new(ErrorCode::BadRequest, "fields `seq`, `ordinal`: must not exceed the room's head")
 }
 
@@ -102,7 +102,7 @@ pub enum Input {
 
 impl Input {
     /// A marker from REST, which has no connection and is stored already.
-    pub fn stored_marker(room: RoomId, marker: ReadMarker) -> Self {
+    pub(crate) fn stored_marker(room: RoomId, marker: ReadMarker) -> Self {
         Self::Read { connection: None, id: 0, room, seq: marker.seq, ordinal: marker.ordinal }
     }
 
@@ -223,13 +223,13 @@ impl Core {
         self.rooms.snapshot(self.presence.chosen_status)
     }
     /// The joins that connections missed while the session was passive, as inputs for it to handle.
-    pub fn missed_joins(&self) -> Vec<Input> {
+    pub(crate) fn missed_joins(&self) -> Vec<Input> {
         let joined = |(room, role, seq)| Input::Joined { room, role, seq };
         let is_missed = |room| self.connections.count() > 0 && !self.entered.contains_key(&room);
         self.rooms.roles().filter(|(room, ..)| is_missed(*room)).map(joined).collect()
     }
     /// The session's rooms that are missing from `current`, each with a seq at which to leave it.
-    pub fn departed(&self, current: &BTreeMap<RoomId, (Role, u64)>) -> BTreeMap<RoomId, u64> {
+    pub(crate) fn departed(&self, current: &BTreeMap<RoomId, (Role, u64)>) -> BTreeMap<RoomId, u64> {
         self.rooms.roles().filter(|(room, ..)| !current.contains_key(room)).map(|(room, _, seq)| (room, seq + 1)).collect()
     }
     /// Whether the session has the room, with this role since this seq.

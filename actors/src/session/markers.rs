@@ -44,7 +44,7 @@ impl Markers {
         self.dirty.insert(room);
         true
     }
-    pub fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
+    pub(crate) fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
         std::mem::take(&mut self.dirty).into_iter().map(|room| (room, self.get(room))).collect()
     }
     pub fn is_dirty(&self) -> bool {

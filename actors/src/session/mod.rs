@@ -13,7 +13,7 @@ mod outside_writes;
 pub(crate) mod ownership;
 mod passivation;
 mod passive;
-pub mod pending_response;
+pub(crate) mod pending_response;
 mod presence;
 mod replay;
 mod room_list;
@@ -22,7 +22,8 @@ mod service;
 mod unsaved;
 mod unsaved_markers;
 
-pub use actor::{SessionActor, SessionMessage};
+pub(crate) use actor::SessionActor;
+pub use actor::SessionMessage;
 pub use cache::{CacheGeneration, SessionCache};
 pub use core::Attachment;
 pub use load::load;

@@ -67,7 +67,7 @@ impl SessionOwnership {
     }
 
     /// Waits until the slot's snapshots have arrived or their request has failed.
-    pub async fn wait_for_handover(&self, slot: SlotId) {
+    pub(crate) async fn wait_for_handover(&self, slot: SlotId) {
         let handover = self.handovers.lock().get(&slot).cloned();
         if let Some(mut handover) = handover {
             // An error means that the sender was dropped.
@@ -117,7 +117,7 @@ impl SessionOwnership {
 
 impl Sessions {
     /// Initialises newly owned slots. Must be called before a local session is attached to or watched.
-    pub fn init_ownership(self: &Arc<Self>) {
+    pub(crate) fn init_ownership(self: &Arc<Self>) {
         self.ownership.init_new_grants(&self.env.ring, |slots| {
             let is_new_session = |user| slots.contains_key(&self.env.router.session_slot(user));
             if self.env.peers.is_clustered() {

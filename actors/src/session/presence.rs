@@ -3,7 +3,7 @@
 use schema::client::Status;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct PresenceState {
+pub(crate) struct PresenceState {
     /// The status that the user chose; `Online` by default.
     pub chosen_status: Status,
     pub connections: usize,

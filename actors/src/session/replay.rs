@@ -13,7 +13,7 @@ const ENTRIES_MAX: usize = 64;
 
 /// Each with the time at which it was sent, oldest first.
 #[derive(Debug, Default)]
-pub struct RecentMentions(VecDeque<(u64, Notify)>);
+pub(crate) struct RecentMentions(VecDeque<(u64, Notify)>);
 
 impl RecentMentions {
     pub fn expire(&mut self, elapsed_ms: u64) {

@@ -116,7 +116,7 @@ impl Rooms {
         self.markers.load(room, marker);
     }
 
-    pub fn load_drafts(&mut self, drafts: Vec<(RoomId, DraftState)>) {
+    pub(crate) fn load_drafts(&mut self, drafts: Vec<(RoomId, DraftState)>) {
         self.drafts = drafts.into_iter().collect();
     }
 
@@ -153,7 +153,7 @@ impl Rooms {
     }
 
     /// Returns the new draft state. `None`: the user is not a member.
-    pub fn update_draft_state(&mut self, room: RoomId, change: impl FnOnce(&mut DraftState)) -> Option<DraftState> {
+    pub(crate) fn update_draft_state(&mut self, room: RoomId, change: impl FnOnce(&mut DraftState)) -> Option<DraftState> {
         self.has(room).then(|| self.change_draft_state(room, change))
     }
 
@@ -166,7 +166,7 @@ impl Rooms {
         draft_state
     }
 
-    pub fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
+    pub(crate) fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
         self.markers.take_dirty()
     }
     pub fn is_dirty(&self) -> bool {

@@ -42,14 +42,14 @@ pub struct Sessions {
 
 impl Sessions {
     /// Returns the rooms of a user whose session is local.
-    pub async fn session_rooms(&self, user: UserId) -> Result<Vec<SessionRoom>, ErrorCode> {
+    pub(crate) async fn session_rooms(&self, user: UserId) -> Result<Vec<SessionRoom>, ErrorCode> {
         self.confirm_ownership(user).await?;
         let (sender, receiver) = oneshot::channel();
         self.send_to_session(user, SessionMessage::Rooms { answer: sender });
         receiver.await.map_err(|_| ErrorCode::Unavailable)
     }
     /// Errors: `unavailable` if another node may own the session by now.
-    pub async fn confirm_ownership(&self, user: UserId) -> Result<(), ErrorCode> {
+    pub(crate) async fn confirm_ownership(&self, user: UserId) -> Result<(), ErrorCode> {
         match self.reader.confirm_ownership(self.env.router.session_slot(user), Confirmation::Recent).await.map_err(code_of)? {
             true => Ok(()),
             false => Err(ErrorCode::Unavailable),
@@ -76,7 +76,7 @@ impl Sessions {
         }
     }
     /// Drops the message if the session is remote. The sender resends it to the owner once it has the new table.
-    pub fn send_to_session(&self, user: UserId, message: SessionMessage) {
+    pub(crate) fn send_to_session(&self, user: UserId, message: SessionMessage) {
         if self.env.router.session_owner(user).is_some() {
             return;
         }

@@ -11,7 +11,7 @@ use super::core::DraftState;
 
 /// One user's pending writes. Timestamps are the times of the changes, in milliseconds since the Unix epoch.
 #[derive(Debug, Default)]
-pub struct Unsaved {
+pub(crate) struct Unsaved {
     drafts: HashMap<RoomId, (DraftState, u64)>,
     chosen: Option<(Status, u64)>,
     /// Rows were written that another owner of the session may not have read, or a request relies on rows that it may have changed.

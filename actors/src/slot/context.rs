@@ -34,7 +34,7 @@ pub struct SlotContext {
 
 impl SlotContext {
     /// Activation numbers start at 1.
-    pub fn next_activation(&self, slot: SlotId) -> u16 {
+    pub(crate) fn next_activation(&self, slot: SlotId) -> u16 {
         let before = self.activations[usize::from(slot.0)].fetch_add(1, Ordering::Relaxed);
         before.checked_add(1).expect("a slot is not taken over 65,535 times by one process")
     }

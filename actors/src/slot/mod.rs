@@ -26,5 +26,5 @@
 pub mod actor;
 mod context;
 
-pub use actor::SlotActor;
+pub(crate) use actor::SlotActor;
 pub(crate) use context::SlotContext;

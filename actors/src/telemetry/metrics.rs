@@ -74,7 +74,7 @@ pub enum Resumed {
 
 impl Metrics {
     /// `None` counts refusals.
-    pub fn viewer_subscriptions(&self, start: Option<SubscriptionStart>) -> &Counter {
+    pub(crate) fn viewer_subscriptions(&self, start: Option<SubscriptionStart>) -> &Counter {
         &self.viewer_subscriptions[start.map_or(3, |start| start as usize)]
     }
     /// `full` is the discriminant of the admission limit that was reached.
@@ -90,7 +90,7 @@ impl Metrics {
     }
 
     /// Records the latency and outcome of a local client's request.
-    pub fn record_request(&self, refused: Option<ErrorCode>, duration: Duration) {
+    pub(crate) fn record_request(&self, refused: Option<ErrorCode>, duration: Duration) {
         let outcome = match refused {
             None => 0,
             Some(ErrorCode::Busy | ErrorCode::Unavailable | ErrorCode::Internal) => 2,
@@ -100,7 +100,7 @@ impl Metrics {
     }
 
     /// Sets the utilisation of the request queues and the tails, each for the fullest slot and for the node, from (used, limit) pairs.
-    pub fn set_queue_usage(&self, used: [(usize, usize); 4]) {
+    pub(crate) fn set_queue_usage(&self, used: [(usize, usize); 4]) {
         for (gauge, (used, max)) in self.queues.iter().zip(used) {
             gauge.set(used as f64 / max.max(1) as f64);
         }

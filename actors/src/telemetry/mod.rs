@@ -1,5 +1,5 @@
 //! Metrics, message traces and per-room activity counts.
 
-pub mod hot;
+pub(crate) mod hot;
 pub mod metrics;
 pub mod trace;

@@ -83,7 +83,7 @@ impl Comparison {
     }
 
     /// Pairs with the `worse` suspects, which stay, are not held against the node.
-    pub fn should_mark_down(&self, node: NodeId, worse: &[NodeId]) -> bool {
+    pub(crate) fn should_mark_down(&self, node: NodeId, worse: &[NodeId]) -> bool {
         let late = self.pairs_of(node).filter(|(peer, pair)| !worse.contains(peer) && pair.is_late(LATE_ROUNDS_TO_MARK_DOWN));
         let late: Vec<_> = late.map(|(_, pair)| pair).collect();
         let Some(weight) = late.iter().map(|pair| pair.weight()).max() else { return false };
@@ -95,7 +95,7 @@ impl Comparison {
 
     /// The peers that keep a node down: their work with it is still late, although they work well with the others. An overloaded
     /// peer does not count, because it may stay overloaded until the node returns.
-    pub fn blocking_peers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn blocking_peers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
         let is_blocking = move |(peer, pair): &(NodeId, Evidence)| {
             let is_explained = || self.overloaded.contains(peer) || self.is_comparable(*peer, node, pair.weight());
             pair.is_disconnected || pair.is_late(LATE_ROUNDS_TO_KEEP_DOWN) && !is_explained()
@@ -104,7 +104,7 @@ impl Comparison {
     }
 
     /// A network fault also delays the node's own requests. Load does so only if it delays the node's runtime.
-    pub fn may_be_load(&self, node: NodeId) -> bool {
+    pub(crate) fn may_be_load(&self, node: NodeId) -> bool {
         let is_explained = |peer| self.loaded.contains(&node) || !self.late_reports.contains(&(node, peer));
         self.pairs_of(node).all(|(peer, pair)| !pair.is_disconnected && pair.unanswered_ms < STUCK_MS && is_explained(peer))
     }

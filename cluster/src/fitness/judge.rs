@@ -66,7 +66,7 @@ impl Judge {
         self.last_heartbeats.insert(node, LastHeartbeat { at_ms: now_ms, incarnation, report });
     }
 
-    pub fn has_heartbeat(&self, node: NodeId, timeout_ms: u64, now_ms: u64) -> bool {
+    pub(crate) fn has_heartbeat(&self, node: NodeId, timeout_ms: u64, now_ms: u64) -> bool {
         self.last_heartbeats.get(&node).is_some_and(|heard| now_ms.saturating_sub(heard.at_ms) <= timeout_ms)
     }
 
@@ -77,7 +77,7 @@ impl Judge {
         }
     }
 
-    pub fn set_connected(&mut self, nodes: Vec<NodeId>) {
+    pub(crate) fn set_connected(&mut self, nodes: Vec<NodeId>) {
         self.connected = nodes;
     }
 

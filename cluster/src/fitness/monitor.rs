@@ -57,7 +57,7 @@ pub struct Report {
 }
 
 impl Report {
-    pub fn has_lost_store(&self) -> bool {
+    pub(crate) fn has_lost_store(&self) -> bool {
         self.store == StoreAccess::Failed
     }
 }

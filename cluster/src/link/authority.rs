@@ -73,7 +73,7 @@ impl Authority {
         Credentials::from_pem(&certificate, &key, &self.certificate_pem)
     }
     /// Like [`Self::issue`], but returns the certificate and the key as PEM.
-    pub fn issue_pem(&self, node: NodeId) -> Result<(String, String), AuthorityError> {
+    pub(crate) fn issue_pem(&self, node: NodeId) -> Result<(String, String), AuthorityError> {
         let request = CertificateRequest::generate()?;
         Ok((self.sign(node, request.pem(), NODE_CERTIFICATE_LIFETIME)?, request.key_pem()))
     }
@@ -102,7 +102,7 @@ impl Authority {
 }
 
 /// A new key and its certificate signing request (PKCS #10, RFC 2986).
-pub struct CertificateRequest {
+pub(crate) struct CertificateRequest {
     key: KeyPair,
     pem: String,
 }
@@ -146,11 +146,11 @@ pub fn fingerprint(certificate: &CertificateDer<'_>) -> [u8; 32] {
 }
 
 /// The name in a node's certificate (`.internal` is reserved for private use).
-pub fn node_name(node: NodeId) -> String {
+pub(crate) fn node_name(node: NodeId) -> String {
     format!("node-{}.hubbub.internal", node.0)
 }
 /// The inverse of [`node_name`].
-pub fn parse_node_name(name: &str) -> Option<NodeId> {
+pub(crate) fn parse_node_name(name: &str) -> Option<NodeId> {
     name.strip_prefix("node-")?.strip_suffix(".hubbub.internal")?.parse().ok().map(NodeId)
 }
 

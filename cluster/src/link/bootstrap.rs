@@ -27,7 +27,12 @@ pub struct BootstrapRequest {
 }
 
 /// Errors: the address is unreachable, the node is not certified by `authority`, or it rejects the request or times out.
-pub async fn send_bootstrap_request<T: Transport>(transport: &T, address: &str, authority: [u8; 32], body: Bytes) -> io::Result<Bytes> {
+pub(crate) async fn send_bootstrap_request<T: Transport>(
+    transport: &T,
+    address: &str,
+    authority: [u8; 32],
+    body: Bytes,
+) -> io::Result<Bytes> {
     let exchange = async {
         let mut stream = transport.dial_bootstrap(address, authority).await?;
         let timeout_ms = RESPONSE_TIMEOUT.as_millis() as u32;

@@ -122,7 +122,7 @@ pub enum Refusal {
 
 impl Frame {
     /// Whether the frame is a message, request or response, as opposed to a control frame or a probe.
-    pub fn is_peer_message(&self) -> bool {
+    pub(crate) fn is_peer_message(&self) -> bool {
         matches!(self, Self::Message { .. } | Self::Response { .. }) || matches!(self, Self::Request { body, .. } if body[..] != PROBE)
     }
 

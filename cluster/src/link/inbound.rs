@@ -147,7 +147,7 @@ impl Inbound {
         !self.closing
     }
 
-    pub fn has_queued_frames(&self) -> bool {
+    pub(crate) fn has_queued_frames(&self) -> bool {
         !self.queue.is_empty()
     }
 }

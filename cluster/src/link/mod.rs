@@ -28,8 +28,10 @@ mod tcp;
 mod tls;
 mod transport;
 
-pub use authority::{Authority, AuthorityError, CertificateRequest, Credentials, NODE_CERTIFICATE_LIFETIME, fingerprint};
-pub use bootstrap::{BootstrapRequest, send_bootstrap_request};
+pub(crate) use authority::CertificateRequest;
+pub use authority::{Authority, AuthorityError, Credentials, NODE_CERTIFICATE_LIFETIME, fingerprint};
+pub use bootstrap::BootstrapRequest;
+pub(crate) use bootstrap::send_bootstrap_request;
 pub use codec::{Decoder, FrameError, encode};
 pub(crate) use frame::PROBE;
 pub use frame::{Frame, Hello, Lane, Refusal, ResponseBody, VersionRange, Welcome};

@@ -137,7 +137,7 @@ impl<T> Outbound<T> {
         self.queue_bytes
     }
     /// Whether frames are queued, regardless of credit.
-    pub fn has_queued_frames(&self) -> bool {
+    pub(crate) fn has_queued_frames(&self) -> bool {
         !self.queue.is_empty()
     }
     pub fn pending_requests(&self) -> usize {
@@ -329,13 +329,13 @@ impl<T> Outbound<T> {
     }
 
     /// If no request is pending, returns the milliseconds that the next tick can wait, unless `leave_idle` returns `true` earlier.
-    pub fn enter_idle(&mut self) -> Option<u64> {
+    pub(crate) fn enter_idle(&mut self) -> Option<u64> {
         self.idle = self.pending.is_empty() && !self.overflowed && !(self.may_rest && self.pinged);
         self.idle.then_some((self.limits.silence_ms / 6).min(IDLE_TICK_MS_MAX))
     }
     /// Call this after queuing a request that may expire before the next idle tick.
     /// Returns `true` if the tick loop is idle and must be woken.
-    pub fn leave_idle(&mut self) -> bool {
+    pub(crate) fn leave_idle(&mut self) -> bool {
         std::mem::take(&mut self.idle)
     }
 }

@@ -58,7 +58,7 @@ impl Default for Policy {
 }
 
 impl Policy {
-    pub fn may_rest(&self) -> bool {
+    pub(crate) fn may_rest(&self) -> bool {
         self.watched_since.is_none()
     }
 
@@ -68,7 +68,7 @@ impl Policy {
 
     /// The factor by which the lane's timeouts are extended. A cluster lane that reconnected during the silence points to a network fault,
     /// which may have broken this connection too.
-    pub fn timeout_factor(&self, lane: Lane, silent_since: Instant) -> u32 {
+    pub(crate) fn timeout_factor(&self, lane: Lane, silent_since: Instant) -> u32 {
         let is_peer_busy = self.cluster_lane_up_since.is_some_and(|up_since| up_since <= silent_since);
         if lane == Lane::Chat && is_peer_busy { BUSY_PEER_FACTOR } else { 1 }
     }

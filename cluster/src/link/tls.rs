@@ -18,8 +18,8 @@ use super::frame::Lane;
 use super::tcp::certified_node;
 
 /// ALPN names (RFC 7301) for the cluster lane and for bootstrap connections. The chat lane uses none.
-pub const CLUSTER_ALPN: &[u8] = b"hubbub-group";
-pub const BOOTSTRAP_ALPN: &[u8] = b"hubbub-join";
+pub(crate) const CLUSTER_ALPN: &[u8] = b"hubbub-group";
+pub(crate) const BOOTSTRAP_ALPN: &[u8] = b"hubbub-join";
 const VERSIONS: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
 
 pub struct Tls {
@@ -71,7 +71,7 @@ impl Tls {
 }
 
 /// The configuration of a client that knows only the fingerprint of the cluster's CA.
-pub fn bootstrap_client(authority: [u8; 32]) -> io::Result<Arc<ClientConfig>> {
+pub(crate) fn bootstrap_client(authority: [u8; 32]) -> io::Result<Arc<ClientConfig>> {
     let provider = Arc::new(default_provider());
     let mut client = ClientConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(VERSIONS)
@@ -84,7 +84,7 @@ pub fn bootstrap_client(authority: [u8; 32]) -> io::Result<Arc<ClientConfig>> {
 }
 
 /// Replaces a bootstrap client's unknown-issuer error with a message that an operator can act on.
-pub fn explain_error(error: io::Error) -> io::Error {
+pub(crate) fn explain_error(error: io::Error) -> io::Error {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<Error>());
     match cause {
         Some(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {

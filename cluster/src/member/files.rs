@@ -33,12 +33,12 @@ impl KeyFiles {
     pub fn authority(&self) -> Result<Authority, Error> {
         Ok(Authority::from_pem(&self.read(AUTHORITY)?, &self.read(AUTHORITY_KEY)?)?)
     }
-    pub fn save_authority(&self, certificate: &str, key: &str) -> Result<(), Error> {
+    pub(crate) fn save_authority(&self, certificate: &str, key: &str) -> Result<(), Error> {
         self.write(AUTHORITY, certificate)?;
         // The key is written last, so its presence implies that the certificate exists.
         self.write(AUTHORITY_KEY, key)
     }
-    pub fn remove_authority(&self) -> Result<(), Error> {
+    pub(crate) fn remove_authority(&self) -> Result<(), Error> {
         let path = self.dir.join(AUTHORITY_KEY);
         fs::remove_file(&path).and_then(|()| File::open(&self.dir)?.sync_all()).map_err(|error| Error::File { path, error })
     }
@@ -46,17 +46,17 @@ impl KeyFiles {
     pub fn credentials(&self) -> Result<Credentials, Error> {
         Ok(Credentials::from_pem(&self.read(NODE)?, &self.read(NODE_KEY)?, &self.read(AUTHORITY)?)?)
     }
-    pub fn save_node_credentials(&self, certificate: &str, key: &str) -> Result<(), Error> {
+    pub(crate) fn save_node_credentials(&self, certificate: &str, key: &str) -> Result<(), Error> {
         self.write(NODE_KEY, key)?;
         self.write(NODE, certificate)
     }
 
-    pub fn has_node_credentials(&self) -> bool {
+    pub(crate) fn has_node_credentials(&self) -> bool {
         self.dir.join(NODE).exists()
     }
 
     /// Records that the cluster has permanently removed this node.
-    pub fn mark_removed(&self) -> Result<(), Error> {
+    pub(crate) fn mark_removed(&self) -> Result<(), Error> {
         self.write(REMOVED, "")
     }
     pub fn is_removed(&self) -> bool {

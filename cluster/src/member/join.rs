@@ -37,7 +37,7 @@ use crate::ring::NodeId;
 use crate::state::{Command, Outcome, Refusal, Spec};
 
 /// The maximum number of resolved addresses to try. The rest are ignored.
-pub const SEEDS_MAX: usize = 64;
+pub(crate) const SEEDS_MAX: usize = 64;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
@@ -134,7 +134,7 @@ pub async fn resolve<T: Transport>(transport: &T, names: &[String], own_address:
 }
 
 /// Passes cluster-lane traffic to [`Membership`] and serves bootstrap requests.
-pub struct ClusterLaneHandler {
+pub(crate) struct ClusterLaneHandler {
     pub membership: Membership,
     pub files: KeyFiles,
     pub certificate_lifetime: Duration,

@@ -85,7 +85,7 @@ pub async fn is_issuer_running(token: &Token) -> std::io::Result<bool> {
     Ok(send_bootstrap_request(&transport, &token.address, token.authority, query.into()).await.is_ok())
 }
 
-pub struct MembershipProber<T> {
+pub(crate) struct MembershipProber<T> {
     pub transport: Arc<T>,
     pub membership: Membership,
     pub files: KeyFiles,

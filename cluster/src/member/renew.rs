@@ -17,7 +17,7 @@ use crate::ring::NodeId;
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(3_600);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(60);
 
-pub struct CertificateRenewer<T> {
+pub(crate) struct CertificateRenewer<T> {
     pub transport: Arc<T>,
     pub membership: Membership,
     pub files: KeyFiles,
@@ -67,7 +67,7 @@ impl<T: Transport> CertificateRenewer<T> {
 }
 
 /// Loads the node's credentials and replaces an expired certificate. The replacement is enough for a one-node cluster; peers may reject it.
-pub fn startup_credentials(files: &KeyFiles, node: NodeId, lifetime: Duration) -> Result<Credentials, Error> {
+pub(crate) fn startup_credentials(files: &KeyFiles, node: NodeId, lifetime: Duration) -> Result<Credentials, Error> {
     let credentials = files.credentials()?;
     if !remaining_validity(&credentials)?.is_zero() {
         return Ok(credentials);
@@ -81,7 +81,7 @@ pub fn startup_credentials(files: &KeyFiles, node: NodeId, lifetime: Duration) -
     files.credentials()
 }
 
-pub fn issue_certificate(files: &KeyFiles, node: NodeId, lifetime: Duration) -> Result<(String, String), Error> {
+pub(crate) fn issue_certificate(files: &KeyFiles, node: NodeId, lifetime: Duration) -> Result<(String, String), Error> {
     let request = CertificateRequest::generate()?;
     Ok((files.authority()?.sign(node, request.pem(), lifetime)?, request.key_pem()))
 }

@@ -31,7 +31,7 @@ type Process = (NodeId, u64);
 
 /// Pure. The adaptive election timeout.
 #[derive(Debug)]
-pub struct ElectionBackoff {
+pub(crate) struct ElectionBackoff {
     wait_ms: u64,
     /// From 0 to 1: the fraction of the wait above the minimum that is added again. It keeps two candidates from always standing together.
     jitter: f64,

@@ -88,7 +88,7 @@ impl Fitness {
         self.core.lock().judge.on_heartbeat(node, incarnation, report, self.now_ms());
     }
 
-    pub fn has_heartbeat(&self, node: NodeId, timeout_ms: u64) -> bool {
+    pub(crate) fn has_heartbeat(&self, node: NodeId, timeout_ms: u64) -> bool {
         self.core.lock().judge.has_heartbeat(node, timeout_ms, self.now_ms())
     }
 
@@ -109,12 +109,12 @@ impl Fitness {
         self.core.lock().findings.faults.iter().map(|(node, fault)| (*node, *fault)).collect()
     }
 
-    pub fn notice_for(&self, node: NodeId) -> Notice {
+    pub(crate) fn notice_for(&self, node: NodeId) -> Notice {
         self.core.lock().notice_for(node, self.now_ms())
     }
 
     /// The allowance of the last notice.
-    pub fn allowance_ms(&self) -> u64 {
+    pub(crate) fn allowance_ms(&self) -> u64 {
         self.core.lock().notice.map_or(0, |(notice, _)| notice.allowance_ms())
     }
 

@@ -29,7 +29,7 @@ pub struct Request {
 }
 
 /// Covers the additional time between two appends to a quiet learner.
-pub const QUIET_ALLOWANCE_MS: u64 = 500;
+pub(crate) const QUIET_ALLOWANCE_MS: u64 = 500;
 
 /// The leader's findings for one node.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ pub struct Notice {
 
 impl Notice {
     /// What the recipient must add to every timeout that waits for the next append.
-    pub fn allowance_ms(&self) -> u64 {
+    pub(crate) fn allowance_ms(&self) -> u64 {
         if self.is_quiet { QUIET_ALLOWANCE_MS } else { 0 }
     }
 }

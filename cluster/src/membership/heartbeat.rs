@@ -11,11 +11,11 @@ use crate::raft::encode;
 use crate::ring::NodeId;
 
 /// Covers two of the leader's Raft heartbeats, which openraft sends on its 90 ms tick.
-pub const LEADER_TIMEOUT_MS: u64 = 200;
+pub(crate) const LEADER_TIMEOUT_MS: u64 = 200;
 
 /// Pure. Chooses the recipients of heartbeats. It does not use openraft's view of the leader, which changes only after a disk write.
 #[derive(Debug, Default)]
-pub struct HeartbeatTarget {
+pub(crate) struct HeartbeatTarget {
     leader: Option<(NodeId, u64)>,
     previous_target: Option<NodeId>,
 }

@@ -57,7 +57,7 @@ pub fn metrics() -> &'static Metrics {
 }
 
 impl Metrics {
-    pub fn record_state(&self, local_node: NodeId, state: &State, has_leader: bool) {
+    pub(crate) fn record_state(&self, local_node: NodeId, state: &State, has_leader: bool) {
         let down = state.nodes.values().filter(|node| node.status == Status::Down).count();
         self.node_id.set(local_node.0 as f64);
         self.record_members(state);
@@ -92,11 +92,11 @@ impl Metrics {
         }
     }
 
-    pub fn record_fitness(&self, unfit: Option<Fault>) {
+    pub(crate) fn record_fitness(&self, unfit: Option<Fault>) {
         self.unfit.iter().for_each(|(fault, gauge)| gauge.set(f64::from(unfit == Some(*fault))));
     }
 
-    pub fn record_raft(&self, is_leader: bool, term: u64, applied: u64) {
+    pub(crate) fn record_raft(&self, is_leader: bool, term: u64, applied: u64) {
         self.leader.set(f64::from(is_leader));
         self.term.set(term as f64);
         self.applied.set(applied as f64);

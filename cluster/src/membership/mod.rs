@@ -215,7 +215,7 @@ impl Membership {
     }
 
     /// Commits the fingerprint of this node's new certificate. The previous one stays trusted until the next change.
-    pub async fn renew_fingerprint(&self, fingerprint: [u8; 32]) -> Result<(), Error> {
+    pub(crate) async fn renew_fingerprint(&self, fingerprint: [u8; 32]) -> Result<(), Error> {
         // Update the spec first, so that a concurrent reactivation also carries the new fingerprint.
         self.inner.spec.lock().fingerprint = fingerprint;
         self.commit(Command::Renew { node: self.node(), fingerprint }).await

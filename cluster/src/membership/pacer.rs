@@ -9,7 +9,7 @@ const PAUSE_MS_MAX: u64 = 200;
 const BATCH_MS_MAX: u64 = 1_000;
 
 #[derive(Debug, Default)]
-pub struct MovePacer {
+pub(crate) struct MovePacer {
     /// `None` while no batch is in flight.
     batch_started_ms: Option<u64>,
     paused_until_ms: u64,

@@ -78,7 +78,7 @@ impl Membership {
     }
 
     /// Records that a member was found at an address other than its recorded one. It is dialled there until it records a new address.
-    pub fn on_node_discovered(&self, node: NodeId, address: String) {
+    pub(crate) fn on_node_discovered(&self, node: NodeId, address: String) {
         let Some(replaces) = self.recorded_addresses().remove(&node) else { return };
         if self.addresses().get(&node) != Some(&address) {
             tracing::info!(node = node.0, address = address, "node found at a new address");

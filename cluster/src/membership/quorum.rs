@@ -15,7 +15,7 @@ use crate::plan::{QuorumRisk, quorum_risk};
 use crate::ring::NodeId;
 
 /// Long enough for an election or two. Shorter outages are not reported.
-pub const QUORUM_TIMEOUT_MS: u64 = 1_000;
+pub(crate) const QUORUM_TIMEOUT_MS: u64 = 1_000;
 /// An acknowledgement that is this recent shows that the majority is running.
 const ACKNOWLEDGED_MS: u64 = 300;
 const CHECK_INTERVAL_MS: u64 = 50;

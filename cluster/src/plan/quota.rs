@@ -6,7 +6,7 @@ use crate::ring::NodeId;
 use crate::state::{State, Status};
 
 /// The quotas add up to the slot count. The result is empty if no node is active. If all weights are 0, the nodes share equally.
-pub fn quotas(state: &State) -> BTreeMap<NodeId, usize> {
+pub(crate) fn quotas(state: &State) -> BTreeMap<NodeId, usize> {
     let active = || state.nodes.iter().filter(|(_, node)| node.status == Status::Active);
     let weightless = active().all(|(_, node)| node.spec.weight == 0);
     let mut zones: BTreeMap<&str, Vec<Claim<NodeId>>> = BTreeMap::new();

@@ -7,7 +7,7 @@ use std::fmt;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-pub const VOTERS_MAX: usize = 5;
+pub(crate) const VOTERS_MAX: usize = 5;
 /// The smallest number of voters that tolerates a failure.
 const TOLERANT_VOTERS_MIN: usize = 3;
 

@@ -90,7 +90,7 @@ impl Disk {
     }
 
     #[cfg(test)]
-    pub fn open_on(backend: impl redb::StorageBackend) -> Result<(Self, Stored), Error> {
+    pub(crate) fn open_on(backend: impl redb::StorageBackend) -> Result<(Self, Stored), Error> {
         let opened = Database::builder().create_with_backend(backend);
         Self::load(opened.map_err(|error| Error::Open { path: "in memory".into(), reason: error.to_string() })?)
     }

@@ -36,7 +36,7 @@ pub struct Drains(Arc<Mutex<Applied>>);
 
 impl Drains {
     /// The log index of the node's last drain, or 0.
-    pub fn last_of(&self, node: NodeId) -> u64 {
+    pub(crate) fn last_of(&self, node: NodeId) -> u64 {
         self.0.lock().last_drains.get(&node).copied().unwrap_or(0)
     }
 }

@@ -17,7 +17,7 @@ use crate::state::{Command, Outcome};
 pub use disk::{Disk, Identity, Stored, decode, encode};
 pub use log::LogStore;
 pub use machine::{Drains, StateMachine};
-pub use runtime::with_pausable_ticker;
+pub(crate) use runtime::with_pausable_ticker;
 pub use writer::Writer;
 
 openraft::declare_raft_types!(
@@ -29,8 +29,8 @@ pub type Entry = openraft::Entry<TypeConfig>;
 pub type LogId = openraft::LogId<u64>;
 pub type Vote = openraft::Vote<u64>;
 pub type SnapshotMeta = openraft::SnapshotMeta<u64, BasicNode>;
-pub type StoredMembership = openraft::StoredMembership<u64, BasicNode>;
-pub type StorageError = openraft::StorageError<u64>;
+pub(crate) type StoredMembership = openraft::StoredMembership<u64, BasicNode>;
+pub(crate) type StorageError = openraft::StorageError<u64>;
 
 /// The Raft file cannot be used or decoded.
 #[derive(Debug, thiserror::Error)]

@@ -19,7 +19,7 @@ tokio::task_local! {
 }
 
 /// Runs `create`. The Raft instance that it creates does not tick while either signal is true.
-pub async fn with_pausable_ticker<F: Future>(is_paused: PauseSignals, create: F) -> F::Output {
+pub(crate) async fn with_pausable_ticker<F: Future>(is_paused: PauseSignals, create: F) -> F::Output {
     IS_PAUSED.scope(Some(is_paused), create).await
 }
 

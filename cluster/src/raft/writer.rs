@@ -52,7 +52,7 @@ impl Writer {
     }
 
     /// Returns once the write is queued. It becomes durable no later than any subsequent write.
-    pub async fn write_behind(&self, write: Write) -> io::Result<()> {
+    pub(crate) async fn write_behind(&self, write: Write) -> io::Result<()> {
         self.enqueue(write, Completion::Detached).await
     }
 

@@ -1,7 +1,7 @@
 //! Pure. Summarises samples of how long a runnable task waits for the runtime.
 
 /// A runtime with this delay has no time for more recovery work.
-pub const LATE_MS: u64 = 50;
+pub(crate) const LATE_MS: u64 = 50;
 /// With this delay, a call that takes several turns can time out although the other side answered at once.
 const STALL_MS: u64 = 500;
 /// How long such timeouts may follow a stall.
@@ -31,7 +31,7 @@ impl Delay {
         }
     }
 
-    pub fn latest_ms(&self) -> u64 {
+    pub(crate) fn latest_ms(&self) -> u64 {
         self.samples_ms[0]
     }
 
@@ -40,7 +40,7 @@ impl Delay {
     }
 
     /// The median of the recent samples, which a single pause does not raise.
-    pub fn standing_ms(&self) -> u64 {
+    pub(crate) fn standing_ms(&self) -> u64 {
         let mut sorted = self.samples_ms;
         sorted.sort_unstable();
         sorted[SAMPLES / 2]
@@ -57,7 +57,7 @@ impl Delay {
     }
 
     /// The delay that two recent samples have reached if it is long, and otherwise 0.
-    pub fn repeated_ms(&self) -> u64 {
+    pub(crate) fn repeated_ms(&self) -> u64 {
         let mut sorted = self.samples_ms;
         sorted.sort_unstable();
         Some(sorted[SAMPLES - 2]).filter(|ms| *ms >= STALL_MS / 2).unwrap_or(0)

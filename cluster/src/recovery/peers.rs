@@ -12,7 +12,7 @@ use crate::NodeId;
 const LATE_ONE_IN: usize = 4;
 
 #[derive(Default)]
-pub struct LatePeers {
+pub(crate) struct LatePeers {
     /// When each report expires.
     until_ms: HashMap<NodeId, u64>,
     /// All peers, late or not.
@@ -40,7 +40,7 @@ impl LatePeers {
 
 /// Until when each peer may be waiting for work that it has sent. Every received frame updates it, so a known peer takes no write lock.
 #[derive(Default)]
-pub struct WaitingPeers(RwLock<BTreeMap<NodeId, AtomicU64>>);
+pub(crate) struct WaitingPeers(RwLock<BTreeMap<NodeId, AtomicU64>>);
 
 impl WaitingPeers {
     pub fn record(&self, node: NodeId, until_ms: u64) {

@@ -52,7 +52,7 @@ impl Work {
 
 /// Who was late when the runtime's delay was sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lag {
+pub(crate) enum Lag {
     /// None, or too few to matter.
     FewPeers,
     ManyPeers,
@@ -91,7 +91,7 @@ impl<T> Default for Window<T> {
 }
 
 impl<T> Window<T> {
-    pub fn has_waiting(&self) -> bool {
+    pub(crate) fn has_waiting(&self) -> bool {
         self.lanes.iter().any(|lane| !lane.waiting.is_empty())
     }
 
@@ -114,7 +114,7 @@ impl<T> Window<T> {
     }
 
     /// Returns the waiter of work that starts now.
-    pub fn start_next(&mut self, now_ms: u64) -> Option<T> {
+    pub(crate) fn start_next(&mut self, now_ms: u64) -> Option<T> {
         let mut used = 0;
         for (work, lane) in Work::ALL.into_iter().zip(&mut self.lanes) {
             used += lane.used;
@@ -131,7 +131,7 @@ impl<T> Window<T> {
         None
     }
 
-    pub fn on_sample(&mut self, late: Lag) {
+    pub(crate) fn on_sample(&mut self, late: Lag) {
         self.late = late;
         let used: usize = self.lanes.iter().map(|lane| lane.used).sum();
         // A limit that is not in use is no longer known to be safe.

@@ -22,7 +22,7 @@ pub const GRANT_MAX: u64 = (1 << 48) - 1;
 pub const ADDRESS_BYTES_MAX: usize = 262;
 /// The maximum number of unused invitations.
 pub const INVITES_MAX: usize = 64;
-pub const ZONE_BYTES_MAX: usize = 64;
+pub(crate) const ZONE_BYTES_MAX: usize = 64;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -99,7 +99,7 @@ impl State {
     }
 
     /// Whether `invite` admits a node at `address`: it is unused, or was used from that address by a node that has not yet activated.
-    pub fn is_invited(&self, invite: [u8; 32], address: &str) -> bool {
+    pub(crate) fn is_invited(&self, invite: [u8; 32], address: &str) -> bool {
         let is_retry = |node: &Node| node.status == Status::Joining && node.invite == Some(invite) && node.spec.address == address;
         self.invites.contains(&invite) || self.nodes.values().any(is_retry)
     }

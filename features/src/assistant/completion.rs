@@ -49,7 +49,7 @@ impl Completion {
     }
 
     /// Waits for the first text that a user would see, and keeps it for `read_into`. Returns the outcome if there is none.
-    pub async fn read_ahead(&mut self) -> Option<Outcome> {
+    pub(crate) async fn read_ahead(&mut self) -> Option<Outcome> {
         let mut text = String::new();
         let mut read = Ok(());
         while text.is_empty() && read.is_ok() {

@@ -142,7 +142,7 @@ impl Assistant {
     }
 }
 
-pub fn mentions_assistant(text: &str) -> bool {
+pub(crate) fn mentions_assistant(text: &str) -> bool {
     mention::mentions(text, mention::USERS_MAX).contains(&UserId::ASSISTANT)
 }
 

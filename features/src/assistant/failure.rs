@@ -17,7 +17,7 @@ const STATUS_BY_NAME: [(u16, &[&str]); 9] = [
 ];
 
 /// The error that an event or a body reports. Some versions of vLLM do not wrap it.
-pub fn error_in(json: &Value) -> Option<&Value> {
+pub(crate) fn error_in(json: &Value) -> Option<&Value> {
     if json["object"] == "error" {
         return Some(json);
     }

@@ -20,7 +20,7 @@ const PROMPT_ATTEMPTS: usize = 4;
 const HOUR_MS: u64 = 3_600_000;
 
 #[derive(Default)]
-pub struct Generated {
+pub(crate) struct Generated {
     pub text: String,
     pub sources: Vec<u64>,
 }

@@ -60,7 +60,7 @@ pub fn rank(matches: &[Vec<u64>]) -> Vec<(u64, usize)> {
 }
 
 /// Whether the text contains at least a quarter of the terms.
-pub fn is_relevant(text: &str, terms: &[String]) -> bool {
+pub(crate) fn is_relevant(text: &str, terms: &[String]) -> bool {
     let text = normalize(text);
     terms.iter().filter(|term| text.contains(&format!(" {term}"))).count() * 4 >= terms.len()
 }

@@ -8,7 +8,7 @@ use super::Assistant;
 use crate::streams::live::{self, Frame, Live};
 
 /// Its `user` is the asker.
-pub type LiveAnswer = Live<AssistantAnswer>;
+pub(crate) type LiveAnswer = Live<AssistantAnswer>;
 pub type Registration = live::Registration<AssistantAnswer>;
 
 impl Frame for AssistantAnswer {

@@ -47,7 +47,7 @@ fn weight(c: char) -> usize {
     if c.is_ascii() { 1 } else { 3 }
 }
 
-pub fn estimate_tokens(text: &str) -> usize {
+pub(crate) fn estimate_tokens(text: &str) -> usize {
     text.chars().map(weight).sum::<usize>().div_ceil(3)
 }
 
@@ -68,7 +68,7 @@ impl Line {
 }
 
 impl Context {
-    pub fn required_tokens(&self) -> usize {
+    pub(crate) fn required_tokens(&self) -> usize {
         cost(&self.system) + cost(&self.request)
     }
 
@@ -119,7 +119,7 @@ impl Prompt {
     }
 
     /// About how many history lines the model saw, if its reported usage shows that the server cut the prompt silently.
-    pub fn history_read(&self, usage: Option<(u64, u64)>) -> Option<usize> {
+    pub(crate) fn history_read(&self, usage: Option<(u64, u64)>) -> Option<usize> {
         // No tokenizer needs less than one token for a word, or for three CJK characters. No context window is below 1,024 tokens.
         let least = |text: &str| text.split_whitespace().count() + text.chars().filter(|c| *c >= '\u{2e80}').count() / 3;
         let read = usize::try_from(usage?.0).ok()?;

@@ -26,7 +26,7 @@ const QUESTION_AGE_MAX_MS: u64 = 24 * 3_600_000;
 const POST_ATTEMPTS: usize = 60;
 const POST_RETRY: Duration = Duration::from_millis(500);
 
-pub struct Questions(pub Arc<Assistant>);
+pub(crate) struct Questions(pub Arc<Assistant>);
 
 impl Consumer for Questions {
     fn name(&self) -> &'static str {

@@ -60,7 +60,7 @@ impl Filter {
     }
 
     /// Whether a section ended that had not visibly started. The answer was restarted there.
-    pub fn was_prefilled(&self) -> bool {
+    pub(crate) fn was_prefilled(&self) -> bool {
         self.was_prefilled
     }
 

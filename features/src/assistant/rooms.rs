@@ -26,7 +26,7 @@ pub(super) struct Status {
 }
 
 impl Status {
-    pub fn require_supported(&self) -> Result<(), RequestError> {
+    pub(crate) fn require_supported(&self) -> Result<(), RequestError> {
         let detail = match self.state {
             AssistantState::On | AssistantState::Off => return Ok(()),
             AssistantState::Encrypted => "the assistant is unavailable in end-to-end encrypted rooms",

@@ -107,7 +107,7 @@ impl Decoder {
     }
 }
 
-pub fn classify_error(status: u64, body: &str) -> Outcome {
+pub(crate) fn classify_error(status: u64, body: &str) -> Outcome {
     let body = body.to_lowercase().replace('_', " ");
     match status {
         429 => Outcome::ModelRateLimited,

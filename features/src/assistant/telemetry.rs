@@ -17,6 +17,6 @@ pub fn requests(outcome: AssistantOutcome) -> Counter {
     counter!(description: "Assistant answers and summaries, by outcome.", "hubbub_assistant_requests_total", "outcome" => outcome)
 }
 
-pub fn first_token() -> Histogram {
+pub(crate) fn first_token() -> Histogram {
     histogram!(description: "Time from a request to the model endpoint until its first text.", "hubbub_assistant_first_token_seconds")
 }

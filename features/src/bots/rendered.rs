@@ -10,7 +10,7 @@ const FIELDS: [&str; 4] = ["text", "mrkdwn", "blocks", "attachments"];
 /// Later values inside those fields are omitted. Slack's largest message has less than a tenth of this.
 const VALUES_MAX: usize = 50_000;
 
-pub struct Rendered(pub Value);
+pub(crate) struct Rendered(pub Value);
 
 impl<'de> Deserialize<'de> for Rendered {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

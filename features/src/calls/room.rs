@@ -21,7 +21,7 @@ use crate::push::PayloadKind;
 const SIGNAL: &str = "call";
 
 #[derive(Default)]
-pub struct RoomCall {
+pub(crate) struct RoomCall {
     row: CallRow,
     /// `None` if the row must be read again, and 0 if it does not exist.
     version: Option<u64>,

@@ -6,7 +6,7 @@ use schema::rest::{Call, CallOutcome, CallParticipant, CallTransport};
 use schema::{ErrorCode, UserId};
 
 /// In a mesh, each participant uploads its media once per other participant.
-pub const MESH_MAX: usize = 4;
+pub(crate) const MESH_MAX: usize = 4;
 /// Every change sends the whole roster to the room. Viewers are not on it.
 pub const PARTICIPANTS_MAX: usize = 200;
 

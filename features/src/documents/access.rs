@@ -35,7 +35,7 @@ impl Access {
     }
 
     /// Fails if the user may not read. Otherwise returns why the user may not edit, if so.
-    pub async fn edit_denial(&self, user: UserId, room: RoomId) -> Result<Option<RequestError>, RequestError> {
+    pub(crate) async fn edit_denial(&self, user: UserId, room: RoomId) -> Result<Option<RequestError>, RequestError> {
         let now = Instant::now();
         let head = self.host.cached_room(room).await?.ok_or(ErrorCode::NotFound)?.head;
         if self.grants.get(&(room, user)) == Some(head) {

@@ -44,7 +44,7 @@ pub fn announce(host: &Host, room: RoomId) {
     host.signal_room(room, "documents", "");
 }
 
-pub fn validate_title(title: &str) -> Result<String, RequestError> {
+pub(crate) fn validate_title(title: &str) -> Result<String, RequestError> {
     let title = title.split_whitespace().collect::<Vec<_>>().join(" ");
     if title.chars().count() > TITLE_CHARACTERS_MAX || title.contains(char::is_control) {
         let detail = format!("`title` must have at most {TITLE_CHARACTERS_MAX} characters, and no control characters");

@@ -64,11 +64,11 @@ pub enum Command {
     Delete,
 }
 
-pub fn to_base64(bytes: impl AsRef<[u8]>) -> String {
+pub(crate) fn to_base64(bytes: impl AsRef<[u8]>) -> String {
     STANDARD.encode(bytes)
 }
 
-pub fn from_base64(text: &str) -> Result<Vec<u8>, RequestError> {
+pub(crate) fn from_base64(text: &str) -> Result<Vec<u8>, RequestError> {
     STANDARD.decode(text).map_err(|_| malformed())
 }
 

@@ -130,7 +130,7 @@ impl Replica {
         self.doc.transact().encode_diff_v1(&known)
     }
 
-    pub fn state_vector(&self) -> Vec<u8> {
+    pub(crate) fn state_vector(&self) -> Vec<u8> {
         self.doc.transact().state_vector().encode_v1()
     }
 
@@ -157,7 +157,7 @@ impl Replica {
     }
 }
 
-pub fn history_full() -> RequestError {
+pub(crate) fn history_full() -> RequestError {
     RequestError::new(ErrorCode::TooLong, "the document's edit history is full; copy the text into a new document")
 }
 

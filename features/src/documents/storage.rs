@@ -18,7 +18,7 @@ use crate::Host;
 use crate::platform::host::Meter;
 
 /// Version texts per read.
-pub const VERSIONS_PAGE: usize = 8;
+pub(crate) const VERSIONS_PAGE: usize = 8;
 /// Smaller values stay readable, so that `hubbub store scan` can verify an erasure.
 const COMPRESS_FROM_BYTES: usize = 256 << 10;
 
@@ -56,7 +56,7 @@ impl Stored {
 }
 
 /// Also returns the uncompressed size.
-pub fn snapshot_of(id: DocumentId, replica: &Replica) -> Result<(DocumentSnapshot, usize), RequestError> {
+pub(crate) fn snapshot_of(id: DocumentId, replica: &Replica) -> Result<(DocumentSnapshot, usize), RequestError> {
     let state = replica.diff(&Clocks::new());
     Ok((DocumentSnapshot { id, state: deflate(&state)?, authors: replica.authors() }, state.len()))
 }
@@ -86,14 +86,14 @@ pub async fn purge(host: &Host, id: DocumentId) -> Result<(), store::Error> {
     }
 }
 
-pub fn deflate(bytes: &[u8]) -> Result<Bytes, RequestError> {
+pub(crate) fn deflate(bytes: &[u8]) -> Result<Bytes, RequestError> {
     let level = if bytes.len() < COMPRESS_FROM_BYTES { Compression::none() } else { Compression::new(3) };
     let mut encoder = DeflateEncoder::new(Vec::new(), level);
     encoder.write_all(bytes).map_err(internal)?;
     encoder.finish().map(Bytes::from).map_err(internal)
 }
 
-pub fn inflate(bytes: &[u8]) -> Result<Vec<u8>, RequestError> {
+pub(crate) fn inflate(bytes: &[u8]) -> Result<Vec<u8>, RequestError> {
     let mut inflated = Vec::new();
     DeflateDecoder::new(bytes).read_to_end(&mut inflated).map_err(internal)?;
     Ok(inflated)

@@ -82,7 +82,7 @@ impl TextUpdate {
     }
 
     /// Whether the whole update applies to a document with these clocks: it has no gap, unknown reference or cycle.
-    pub fn applies_to(&self, mut clocks: Clocks) -> bool {
+    pub(crate) fn applies_to(&self, mut clocks: Clocks) -> bool {
         let clock_of = |clocks: &Clocks, client: u64| clocks.get(&client).copied().unwrap_or(0);
         let mut remaining: BTreeMap<u64, &[Item]> = self.items.iter().map(|(client, items)| (*client, items.as_slice())).collect();
         // Each client on the stack waits for an item of the next.
@@ -108,7 +108,7 @@ impl TextUpdate {
         self.deletions.iter().all(|(client, ranges)| ranges.last().is_none_or(|range| range.end <= clock_of(&clocks, *client)))
     }
 
-    pub fn deleted_length(&self) -> usize {
+    pub(crate) fn deleted_length(&self) -> usize {
         self.deletions.values().flatten().map(|range| range.len()).sum()
     }
 

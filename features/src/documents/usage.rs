@@ -37,7 +37,7 @@ impl Usage {
     }
 
     /// Errors: `QuotaExceeded`, unless the user has space for `bytes` more.
-    pub async fn require_space(&self, user: UserId, bytes: usize) -> Result<(), RequestError> {
+    pub(crate) async fn require_space(&self, user: UserId, bytes: usize) -> Result<(), RequestError> {
         let Total { items, bytes: used } = storage_quota::total(&self.host, user).await?;
         let reason = if items >= ITEMS_MAX {
             format!("you have reached the limit of {ITEMS_MAX} files, documents and versions")
@@ -50,7 +50,7 @@ impl Usage {
     }
 
     /// A change is allowed while any space is left, because its stored size is known only later.
-    pub async fn admit_change(&mut self, user: UserId) -> Result<(), RequestError> {
+    pub(crate) async fn admit_change(&mut self, user: UserId) -> Result<(), RequestError> {
         let now = Instant::now();
         if let Some((_, outcome)) = self.checked.get(&user).filter(|(expiry, _)| *expiry > now) {
             return outcome.clone();
@@ -62,15 +62,15 @@ impl Usage {
         outcome
     }
 
-    pub async fn charge_state(&mut self, bytes: usize) {
+    pub(crate) async fn charge_state(&mut self, bytes: usize) {
         self.charge(&[self.creator], FileId(self.id.0), bytes).await;
     }
 
-    pub async fn charge_version(&mut self, version: &DocumentVersion, bytes: usize) {
+    pub(crate) async fn charge_version(&mut self, version: &DocumentVersion, bytes: usize) {
         self.charge(&self.payers(version), self.item_of(version), bytes).await;
     }
 
-    pub async fn release_version(&self, version: &DocumentVersion) -> Result<(), RequestError> {
+    pub(crate) async fn release_version(&self, version: &DocumentVersion) -> Result<(), RequestError> {
         for user in self.payers(version) {
             storage_quota::set(&self.host, user, self.item_of(version), None).await?;
         }

@@ -47,7 +47,7 @@ pub struct Log<'a> {
     pub id: KeyLogId,
 }
 
-pub fn check_entry(request: &str, data: &str) -> Result<(), RequestError> {
+pub(crate) fn check_entry(request: &str, data: &str) -> Result<(), RequestError> {
     check_bytes("id", request, REQUEST_ID_BYTES_MAX)?;
     check_bytes("data", data, ENTRY_BYTES_MAX)
 }
@@ -59,7 +59,7 @@ impl Log<'_> {
     }
 
     /// Like `append` for each entry, with one write. The caller must limit the entries to [`batch_len`].
-    pub async fn append_all(self, entries: &[Entry], quota: Quota) -> Result<Vec<bool>, RequestError> {
+    pub(crate) async fn append_all(self, entries: &[Entry], quota: Quota) -> Result<Vec<bool>, RequestError> {
         let append = |stored: Option<KeyLog>| async move {
             let mut head = stored.unwrap_or_else(|| self.empty());
             // Split before the batch, because a segment must hold committed entries only.
@@ -120,7 +120,7 @@ impl Log<'_> {
     }
 
     /// Returns the last seq of the last deleted segment.
-    pub async fn delete_segments(self, up_to: u64) -> Result<u64, RequestError> {
+    pub(crate) async fn delete_segments(self, up_to: u64) -> Result<u64, RequestError> {
         let head = rows::load(self.host, self.empty()).await?;
         let calls: Vec<_> = head.segments.iter().filter(|(last, _)| *last <= up_to).map(|(last, _)| self.delete_segment(*last)).collect();
         Ok(in_batches(CALLS_AT_ONCE, calls).await?.pop().unwrap_or(0))
@@ -137,7 +137,7 @@ impl Log<'_> {
 }
 
 /// How many of the first entries one write can take. It is at least one, if there is one.
-pub fn batch_len<'a>(entries: impl Iterator<Item = &'a Entry>) -> usize {
+pub(crate) fn batch_len<'a>(entries: impl Iterator<Item = &'a Entry>) -> usize {
     let mut bytes = 0;
     let has_space = |entry: &&Entry| {
         let is_first = bytes == 0;

@@ -40,7 +40,7 @@ struct Inbox {
     writing: tokio::sync::Mutex<()>,
 }
 
-pub struct InboxWriter {
+pub(crate) struct InboxWriter {
     host: Host,
     inboxes: Cache<(UserId, DeviceId), Arc<Inbox>>,
 }

@@ -12,7 +12,7 @@ pub const WINDOWS: [(&str, u32); 3] = [("day", 1), ("week", 7), ("month", DAYS)]
 const DAYS: u32 = 30;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
-pub fn day_of(now_ms: u64) -> u32 {
+pub(crate) fn day_of(now_ms: u64) -> u32 {
     (now_ms / DAY_MS) as u32
 }
 
@@ -26,12 +26,12 @@ impl Seen {
     }
 
     /// Drops the days that are saved. Yesterday is kept, because users from its last moment may still be added.
-    pub fn drop_saved(&mut self, today: u32) {
+    pub(crate) fn drop_saved(&mut self, today: u32) {
         self.0.retain(|day, _| day + 1 >= today);
     }
 
     /// Drops the days outside every window, which limits memory during a store outage of several weeks.
-    pub fn drop_expired(&mut self, today: u32) {
+    pub(crate) fn drop_expired(&mut self, today: u32) {
         self.0.retain(|day, _| is_in_window(*day, today, DAYS));
     }
 }

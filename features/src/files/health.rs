@@ -56,7 +56,7 @@ impl Files {
     }
 
     /// Errors: `Forbidden` without file storage, `Unavailable` if it is not the installation's or failed its last probe.
-    pub async fn require_storage(&self) -> Result<(), RequestError> {
+    pub(crate) async fn require_storage(&self) -> Result<(), RequestError> {
         self.own_storage().await?;
         self.0.fault.check().map_err(|_| unavailable())
     }

@@ -80,7 +80,7 @@ impl Files {
         Ok(self.all_ready(&ids).await?.iter().filter(|file| file.room == Some(message.room)).map(|file| self.describe(file)).collect())
     }
 
-    pub async fn download_url(&self, file: FileId) -> Result<String, RequestError> {
+    pub(crate) async fn download_url(&self, file: FileId) -> Result<String, RequestError> {
         Ok(self.describe(&self.ready(file).await?.ok_or(ErrorCode::NotFound)?).url)
     }
 

@@ -18,7 +18,7 @@ const MESSAGES_MAX: usize = 10_000;
 const BUCKETS_MAX: usize = 10_000;
 const UNHANDLED_MAX: usize = 4096;
 
-pub struct Tracker {
+pub(crate) struct Tracker {
     files: Files,
     /// The author and files of each message, noted at its commit: history no longer has them if the message is deleted before the
     /// feed reads it. After a crash, such files expire like any upload that was never posted.

@@ -9,7 +9,7 @@ use crate::platform::shares::{Share, Shares, Tenant};
 const TENANT_MAX: usize = 128;
 const USER_MAX: usize = 10;
 
-pub struct UploadPermits {
+pub(crate) struct UploadPermits {
     /// The owner of each upload in flight.
     owners: Mutex<Vec<UserId>>,
     shares: Shares,

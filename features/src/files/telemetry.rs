@@ -18,7 +18,7 @@ pub fn errors(kind: &'static str) -> Counter {
     )
 }
 
-pub fn write_seconds() -> Histogram {
+pub(crate) fn write_seconds() -> Histogram {
     histogram!(description: "Time to store one part of a file, of up to 4 MiB.", "hubbub_files_write_seconds")
 }
 

@@ -85,7 +85,7 @@ impl Files {
         Ok(true)
     }
 
-    pub async fn store_archive(
+    pub(crate) async fn store_archive(
         &self,
         owner: UserId,
         name: &str,

@@ -68,7 +68,7 @@ impl ExternalIds {
     }
 
     /// The tenant that created the room, and within which its external id is unique. The room must exist.
-    pub async fn room_tenant(&self, room: RoomId) -> Result<Option<RoomId>, RequestError> {
+    pub(crate) async fn room_tenant(&self, room: RoomId) -> Result<Option<RoomId>, RequestError> {
         Ok(self.tenants.creator_of(room).await?)
     }
 

@@ -23,7 +23,7 @@ pub async fn is_held(host: &Host, author: UserId, room: RoomId) -> Result<bool, 
 }
 
 /// Whether a suspension of the room's tenant could end.
-pub async fn can_reopen(host: &Host, room: RoomId) -> Result<bool, RequestError> {
+pub(crate) async fn can_reopen(host: &Host, room: RoomId) -> Result<bool, RequestError> {
     let Some(workspace) = Tenants::new(host.clone()).of_room(room).await? else { return Ok(false) };
     can_resume(host, workspace).await
 }
@@ -34,6 +34,6 @@ async fn can_resume(host: &Host, workspace: RoomId) -> Result<bool, RequestError
 }
 
 /// The delay grows with the suspension, so that a long one costs few jobs.
-pub fn recheck_after_ms(overdue_ms: u64) -> u64 {
+pub(crate) fn recheck_after_ms(overdue_ms: u64) -> u64 {
     (overdue_ms / 4).clamp(RECHECK_MIN_MS, RECHECK_MAX_MS)
 }

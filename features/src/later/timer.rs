@@ -21,13 +21,13 @@ pub fn validate(at: u64) -> Result<(), RequestError> {
 }
 
 /// Must precede the row's write, so that a crash leaves no entry without a job.
-pub async fn before_write(queue: &Queue, user: UserId, at: u64) -> Result<(), RequestError> {
+pub(crate) async fn before_write(queue: &Queue, user: UserId, at: u64) -> Result<(), RequestError> {
     schedule(queue, user, at.max(now_ms() + WRITE_MARGIN_MS)).await
 }
 
 /// Must follow the row's write, whose result it passes on: for a near time, the job of [`before_write`] is late or may already have run.
 /// A write that timed out may have happened, so it gets its job too.
-pub async fn after_write<T>(queue: &Queue, user: UserId, at: u64, written: Result<T, RequestError>) -> Result<T, RequestError> {
+pub(crate) async fn after_write<T>(queue: &Queue, user: UserId, at: u64, written: Result<T, RequestError>) -> Result<T, RequestError> {
     if is_near(at) && !written.as_ref().is_err_and(|error| error.code != ErrorCode::Unavailable) {
         schedule(queue, user, at).await?;
     }
@@ -35,7 +35,7 @@ pub async fn after_write<T>(queue: &Queue, user: UserId, at: u64, written: Resul
 }
 
 /// Adds a job for the entries that are due by `until`, which runs after the delay.
-pub async fn postpone(queue: &Queue, user: UserId, until: u64, delay_ms: u64) -> Result<(), RequestError> {
+pub(crate) async fn postpone(queue: &Queue, user: UserId, until: u64, delay_ms: u64) -> Result<(), RequestError> {
     queue.schedule_in(delay_ms, to_msgpack(&(user, until))).await?;
     Ok(())
 }

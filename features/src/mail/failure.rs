@@ -32,13 +32,13 @@ impl Failure {
     }
 
     /// Whether only this recipient or message is affected. RFC 5321, 4.2.3: 450 to 452 defer it, and 501 and 550 to 556 refuse it.
-    pub fn is_specific(&self) -> bool {
+    pub(crate) fn is_specific(&self) -> bool {
         let is_late = matches!(self.stage, Stage::Recipient | Stage::Data);
         is_late && matches!(self.status, Some(450..=452 | 501 | 550..=556)) && !self.is_about_sender
     }
 
     /// Whether the next message would probably fail too. Greylisting and a refused message say nothing about others.
-    pub fn is_push_back(&self) -> bool {
+    pub(crate) fn is_push_back(&self) -> bool {
         const HINTS: [&str; 4] = ["rate limit", "throttl", "too many", "too much"];
         let names_limit = HINTS.iter().any(|hint| self.reason.to_lowercase().contains(hint));
         !self.is_specific() || (self.status < Some(500) && (self.stage == Stage::Data || names_limit))
@@ -78,7 +78,7 @@ impl SendError {
     }
 
     /// What the user reads.
-    pub fn to_error(&self) -> RequestError {
+    pub(crate) fn to_error(&self) -> RequestError {
         match self {
             Self::Deferred => RequestError::new(ErrorCode::Unavailable, "the mail server deferred the message"),
             Self::Unreachable => RequestError::new(ErrorCode::Unavailable, "the mail server is not available"),
@@ -87,7 +87,7 @@ impl SendError {
     }
 
     /// What a job returns to be retried.
-    pub fn to_job_error(&self) -> anyhow::Error {
+    pub(crate) fn to_job_error(&self) -> anyhow::Error {
         match self {
             Self::Deferred => anyhow::Error::msg(crate::platform::jobs::Deferred("the mail server")),
             _ => self.to_error().into(),
@@ -96,7 +96,7 @@ impl SendError {
 }
 
 /// Servers often report a problem of the sender only at `RCPT TO` or later, so the stage alone does not identify the culprit.
-pub fn blames_sender(reply: &str) -> bool {
+pub(crate) fn blames_sender(reply: &str) -> bool {
     const HINTS: [&str; 9] =
         ["sender", "relay", "sending", "not verified", "submission", "sendas", "not authorized", "client host", "authenticat"];
     match reply.split(' ').next().unwrap_or_default() {

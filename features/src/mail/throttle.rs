@@ -74,7 +74,7 @@ impl Throttle {
     }
 
     /// How many bulk messages the rate allows in `time`.
-    pub fn bulk_allowance(&self, time: Duration) -> usize {
+    pub(crate) fn bulk_allowance(&self, time: Duration) -> usize {
         time.as_nanos().checked_div(self.bulk_interval.as_nanos()).map_or(usize::MAX, |count| count as usize)
     }
 
@@ -99,7 +99,7 @@ impl Throttle {
         }
     }
 
-    pub fn pushed_back(&self, priority: Priority) {
+    pub(crate) fn pushed_back(&self, priority: Priority) {
         let now = Instant::now();
         let mut pace = self.pace.lock();
         if priority == Priority::Urgent {

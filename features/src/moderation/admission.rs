@@ -52,7 +52,7 @@ impl Admission {
     }
 
     /// The result of [`Self::screen`]. Each can be taken once.
-    pub fn take_verdict(&self, addition: &Addition) -> Option<Verdict> {
+    pub(crate) fn take_verdict(&self, addition: &Addition) -> Option<Verdict> {
         self.verdicts.remove(addition)
     }
 

@@ -39,7 +39,7 @@ impl Lists {
     }
 
     /// The rooms that the user may be in without having agreed to it. A declined room counts until its removal has surely committed.
-    pub fn unaccepted(&self) -> impl Iterator<Item = RoomId> {
+    pub(crate) fn unaccepted(&self) -> impl Iterator<Item = RoomId> {
         let is_leaving = |request: &StoredRequest| request.state == RequestState::Declined && now_ms() < request.at + COMMIT_TIMEOUT_MS;
         self.requests.iter().filter(move |request| stays_unaccepted(request) || is_leaving(request)).map(|request| request.room)
     }
@@ -125,7 +125,7 @@ impl Blocks {
     }
 
     /// Whether `author` must not notify or ring `user` from the room: the user has blocked the author, or not accepted the room.
-    pub async fn silences(&self, user: UserId, author: UserId, room: RoomId) -> Result<bool, RequestError> {
+    pub(crate) async fn silences(&self, user: UserId, author: UserId, room: RoomId) -> Result<bool, RequestError> {
         let lists = self.lists.get(user.0).await?;
         Ok(lists.blocks(author) || lists.unaccepted().any(|other| other == room))
     }

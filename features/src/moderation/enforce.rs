@@ -28,7 +28,7 @@ const SENDERS_TRACKED: usize = 50_000;
 /// An error ends the review with that result.
 pub type Check = Result<(), Ruling>;
 /// The room's workspace or tenant, if any, and the server.
-pub type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
+pub(crate) type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Edited {

@@ -38,7 +38,7 @@ pub struct Scope {
 }
 
 #[derive(Default)]
-pub struct Scopes {
+pub(crate) struct Scopes {
     /// Every copy of a scope's items, whether it is cached or still being loaded.
     copies: Mutex<HashMap<Uuid, Vec<Weak<ScopeItems>>>>,
     /// The rules of the cached scopes with the version of their row, so that a reload builds only rules that changed.

@@ -39,7 +39,7 @@ impl ScopeItems {
     }
 
     /// Whether the user is banned from this room in particular, rather than from the whole scope.
-    pub fn bans_from_room(&self, user: UserId, room: RoomId, now: u64) -> bool {
+    pub(crate) fn bans_from_room(&self, user: UserId, room: RoomId, now: u64) -> bool {
         let sanctions = self.sanctions.read();
         sanctions.get(&(user, Some(room))).is_some_and(|(_, sanction)| sanction.kind == SanctionKind::Ban && ends_at(sanction) > now)
     }
@@ -51,7 +51,7 @@ impl ScopeItems {
         applicable.filter(|sanction| ends_at(sanction) > now).max_by_key(|sanction| ends_at(sanction)).cloned()
     }
 
-    pub fn active_sanctions(&self, now: u64) -> Vec<Sanction> {
+    pub(crate) fn active_sanctions(&self, now: u64) -> Vec<Sanction> {
         self.sanctions.read().values().map(|(_, sanction)| sanction).filter(|sanction| ends_at(sanction) > now).cloned().collect()
     }
 }
@@ -63,7 +63,7 @@ fn set_if_newer<K: Eq + Hash, V>(items: &Versioned<K, V>, key: K, value: V, vers
     }
 }
 
-pub fn is_limiting(limits: &PostingLimits) -> bool {
+pub(crate) fn is_limiting(limits: &PostingLimits) -> bool {
     limits.announcement_only || limits.slow_mode_seconds > 0
 }
 

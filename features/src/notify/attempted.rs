@@ -12,7 +12,7 @@ use super::CACHE_ENTRIES;
 use crate::platform::host::CommitListener;
 use crate::{Host, now_ms};
 
-pub struct Attempted {
+pub(crate) struct Attempted {
     /// Another node or process may have handled the events up to this time.
     last_takeover: AtomicU64,
     /// The highest seq of each room that this process has begun to handle.

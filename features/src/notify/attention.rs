@@ -22,7 +22,7 @@ use crate::platform::host::take_revalidation;
 use crate::{Host, now_ms};
 
 /// How long a report of attention lasts, and how long a node keeps its copy.
-pub const ATTENTION_MS: u64 = 90_000;
+pub(crate) const ATTENTION_MS: u64 = 90_000;
 /// After this long without an attention report, presence decides whether a user is active.
 const REPORTS_TRUSTED_MS: u64 = 24 * 3600 * 1000;
 /// For a small entry per active user.
@@ -30,7 +30,7 @@ pub const BOUNDS: Bounds = Bounds::up_to(128 << 20);
 
 /// A user's last attention report and profile revision, which share a partition. Notices carry it between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AttentionState {
+pub(crate) struct AttentionState {
     /// The stamp of the report, or 0.
     pub stamp: u64,
     pub until: u64,
@@ -67,7 +67,7 @@ struct Known {
     revalidations: watch::Receiver<()>,
 }
 
-pub struct AttentionCache {
+pub(crate) struct AttentionCache {
     known: Mutex<Known>,
 }
 

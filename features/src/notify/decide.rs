@@ -61,7 +61,7 @@ pub fn decide(subject: &Subject, preferences: &NotifyPreferences, situation: &Si
 }
 
 /// Whether `decide` returns this reason as `Ok`.
-pub fn notifies(reason: Reason) -> bool {
+pub(crate) fn notifies(reason: Reason) -> bool {
     matches!(reason, Reason::Mention | Reason::ChannelMention | Reason::Reply | Reason::Keyword | Reason::AllMessages)
 }
 
@@ -81,7 +81,7 @@ pub(super) fn matches_keyword(subject: &Subject, keywords: &[String], situation:
 }
 
 /// The room's effective level, never `Default`. Errors: the room is muted.
-pub fn room_level(preferences: &NotifyPreferences, room: RoomId, kind: RoomKind) -> Result<Level, Reason> {
+pub(crate) fn room_level(preferences: &NotifyPreferences, room: RoomId, kind: RoomKind) -> Result<Level, Reason> {
     let own = preferences.rooms.iter().find(|own| own.room == room);
     refuse(own.is_some_and(|own| own.muted), Reason::Muted)?;
     let chosen = own.map(|own| own.level).into_iter().chain([preferences.level]).find(|level| *level != Level::Default);
@@ -110,7 +110,7 @@ pub fn interest(subject: &Subject, preferences: &NotifyPreferences, situation: &
 }
 
 /// Whether the room level `all` covers a message.
-pub fn reaches_room(thread: Option<Thread>, kind: RoomKind) -> bool {
+pub(crate) fn reaches_room(thread: Option<Thread>, kind: RoomKind) -> bool {
     kind == RoomKind::Direct || thread.is_none_or(|thread| thread.broadcast)
 }
 

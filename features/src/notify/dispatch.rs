@@ -33,7 +33,7 @@ pub enum Cause {
 }
 
 #[derive(Default)]
-pub struct Dispatched {
+pub(crate) struct Dispatched {
     /// The push is held for at least one user.
     pub is_held: bool,
 }

@@ -21,12 +21,12 @@ const GRACE_MS: u64 = 3600 * 1000;
 /// Every node schedules a week's expiry, at a random time within this period, so that later runs find the shards empty.
 const STAGGER_MS: u64 = 12 * 3600 * 1000;
 /// An index row is written again after this long, in case a power cut has lost it.
-pub const REINDEX_AFTER: Duration = Duration::from_secs(3600);
+pub(crate) const REINDEX_AFTER: Duration = Duration::from_secs(3600);
 const SHARDS_PER_STEP: u16 = 64;
 const RUN_MS: u64 = 1_000;
 const USERS_PER_STEP: usize = 50;
 
-pub fn oldest_week(now: u64) -> u64 {
+pub(crate) fn oldest_week(now: u64) -> u64 {
     (now / NOTIFY_WEEK_MS).saturating_sub(WEEKS_RETAINED)
 }
 

@@ -109,7 +109,7 @@ impl Held {
         }
     }
 
-    pub fn remove_rooms(&mut self, rooms: &HashSet<RoomId>) {
+    pub(crate) fn remove_rooms(&mut self, rooms: &HashSet<RoomId>) {
         for &room in rooms {
             for (seq, user) in self.rooms.get(&room).cloned().unwrap_or_default() {
                 self.remove(user, room, seq);
@@ -118,7 +118,7 @@ impl Held {
     }
 
     /// Each room's first held message.
-    pub fn first_seqs(&self) -> HashMap<RoomId, u64> {
+    pub(crate) fn first_seqs(&self) -> HashMap<RoomId, u64> {
         self.rooms.iter().filter_map(|(room, pushes)| Some((*room, pushes.first()?.0))).collect()
     }
 }

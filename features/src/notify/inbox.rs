@@ -36,7 +36,7 @@ pub struct InboxQuery {
 }
 
 /// Users who have never listed their inbox are not sent its signal.
-pub fn is_in_use(account: &NotifyAccount) -> bool {
+pub(crate) fn is_in_use(account: &NotifyAccount) -> bool {
     account.activity_read > 0
 }
 

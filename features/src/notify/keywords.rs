@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use crate::platform::word_list::{self, continues_word};
 
 /// `text` must be in lower case.
-pub fn any_in(keywords: &[String], text: &str) -> bool {
+pub(crate) fn any_in(keywords: &[String], text: &str) -> bool {
     keywords.iter().flat_map(|entry| word_list::split(entry)).any(|keyword| {
         // It runs for each watcher of each message, and most keywords need no copy.
         let is_lower_case = keyword.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase());

@@ -77,7 +77,7 @@ impl Outbox {
         Ok(())
     }
 
-    pub async fn push_digest(&self, user: UserId, until: u64) -> Result<(), RequestError> {
+    pub(crate) async fn push_digest(&self, user: UserId, until: u64) -> Result<(), RequestError> {
         self.push(Priority::Bulk, Item::Digest { user, until }).await
     }
 

@@ -13,7 +13,7 @@ use crate::push::{Failure, SEND_TIME_MAX};
 /// An active user who leaves within this time without reading the message is notified after all.
 pub const HOLD_MS: u64 = 120_000;
 /// Stands for the user's open pages in a delivery.
-pub const PAGE_SUBSCRIPTION: &str = "page";
+pub(crate) const PAGE_SUBSCRIPTION: &str = "page";
 /// After this long, a push without a result is taken to have died with its node.
 const LEASE_MS: u64 = SEND_TIME_MAX.as_millis() as u64 + 2_000;
 const CHECK_MIN_MS: u64 = 2_000;

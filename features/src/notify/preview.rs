@@ -17,7 +17,7 @@ const PREVIEW_CHARS: usize = 300;
 /// Stands for a message that has only custom data.
 const WITHOUT_TEXT: &str = "Message";
 /// How long pushes may show a name that has changed.
-pub const NAME_LIFETIME: Duration = Duration::from_secs(60);
+pub(crate) const NAME_LIFETIME: Duration = Duration::from_secs(60);
 
 /// `<@id>` or `<#id|name>`.
 static TOKEN: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<[@#][^<>| ]+(?:\|[^<>]*)?>").expect("the pattern is valid"));
@@ -28,7 +28,7 @@ pub struct Preview {
     pub text: String,
 }
 
-pub fn searchable(text: &str) -> String {
+pub(crate) fn searchable(text: &str) -> String {
     TOKEN.replace_all(text, " ").to_lowercase()
 }
 

@@ -19,7 +19,7 @@ use crate::platform::rows;
 /// Bounds the delay if a node fails between a change and its revision.
 const TRUSTED_FOR: Duration = Duration::from_secs(300);
 /// An older profile can still hold a push, because a held push is decided again before it is sent.
-pub const LIFETIME: Duration = Duration::from_secs(1_800);
+pub(crate) const LIFETIME: Duration = Duration::from_secs(1_800);
 /// Lower than the stamp of any change or erasure.
 const FIRST_REVISION: u64 = 1;
 

@@ -48,12 +48,12 @@ impl Recipient {
     }
 
     /// Whether the user has reported attention for a time after the message.
-    pub fn was_active(&self, subject: &Subject) -> bool {
+    pub(crate) fn was_active(&self, subject: &Subject) -> bool {
         subject.at < self.attention.until
     }
 
     /// Whether the user has reported attention for a time after the message's hold had ended.
-    pub fn has_outlasted_hold(&self, subject: &Subject) -> bool {
+    pub(crate) fn has_outlasted_hold(&self, subject: &Subject) -> bool {
         subject.at + HOLD_MS <= self.attention.last_active()
     }
 

@@ -32,7 +32,7 @@ const FIRST_CHECK_MS: u64 = 1_000;
 const PRESENCE_CHECK_MS: u64 = 15_000;
 const RETRY_MS: u64 = 5_000;
 
-pub struct Holds {
+pub(crate) struct Holds {
     pub held: Mutex<Held>,
     rescheduled: Notify,
 }

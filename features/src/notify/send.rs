@@ -28,7 +28,7 @@ use crate::now_ms;
 use crate::push::{Payload, PayloadKind};
 
 /// How long a first attempt may hold back the cursors before it gets a job.
-pub const PROMPT: Duration = Duration::from_secs(3);
+pub(crate) const PROMPT: Duration = Duration::from_secs(3);
 const STORE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
 
 #[derive(Clone)]
@@ -166,7 +166,7 @@ impl Notifier {
     }
 }
 
-pub fn delivery_write(outcome: &OutcomeRow, delivery: &PushDelivery) -> Write {
+pub(crate) fn delivery_write(outcome: &OutcomeRow, delivery: &PushDelivery) -> Write {
     Write::put(&OutcomeRow { delivery: Some(delivery.clone()), ..outcome.clone() }, delivery.at)
 }
 

@@ -29,7 +29,7 @@ impl Subscription {
         gateway.send(&self.device, &payload).await
     }
 
-    pub fn into_info(self) -> PushSubscriptionInfo {
+    pub(crate) fn into_info(self) -> PushSubscriptionInfo {
         let PushDevice { id, provider, login, label, created_at, .. } = self.device;
         PushSubscriptionInfo { id, provider, login, label, created_at, data_only: self.data_only }
     }

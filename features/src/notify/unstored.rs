@@ -14,7 +14,7 @@ struct State {
     notifications: HashSet<Notification>,
 }
 
-pub struct Unstored(watch::Sender<State>);
+pub(crate) struct Unstored(watch::Sender<State>);
 
 /// Holds back the feed's cursors until it is dropped.
 pub struct Ticket {

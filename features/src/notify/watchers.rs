@@ -50,7 +50,7 @@ impl Watcher {
     }
 }
 
-pub struct Watchers;
+pub(crate) struct Watchers;
 
 impl Source for Watchers {
     type Value = Vec<Watcher>;

@@ -36,7 +36,7 @@ impl Watermark {
     }
 
     /// The one that covers more. Entries are only added, so of two at the same time, the longer list contains the shorter.
-    pub fn further(self, other: Self) -> Self {
+    pub(crate) fn further(self, other: Self) -> Self {
         std::cmp::max_by_key(self, other, |mark| (mark.at, mark.ties.is_empty(), mark.ties.len()))
     }
 }

@@ -134,7 +134,7 @@ impl<S: Source> Cache<S> {
     }
 
     /// Like `peek`, but a miss starts a load in the background.
-    pub fn peek_or_load(self: &Arc<Self>, key: Uuid) -> Option<Arc<S::Value>> {
+    pub(crate) fn peek_or_load(self: &Arc<Self>, key: Uuid) -> Option<Arc<S::Value>> {
         let value = self.peek(key, now_ms());
         if value.is_none() {
             let cache = self.clone();
@@ -301,7 +301,7 @@ impl<S: Source> Cache<S> {
 }
 
 /// Forgets each entry after a fixed time. Nothing evicts an entry on other nodes.
-pub struct Expiring<K, V> {
+pub(crate) struct Expiring<K, V> {
     entries: memory::Cache<K, Timed<V>>,
     lifetime: Duration,
     heap_bytes: fn(&K, &V) -> usize,

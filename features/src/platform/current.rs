@@ -42,7 +42,7 @@ pub fn edits<'a>(events: impl IntoIterator<Item = &'a Event>) -> HashMap<u64, &'
 }
 
 /// The users whom the event adds to its room, or gives a new role.
-pub fn added_members(event: &Event) -> Vec<UserId> {
+pub(crate) fn added_members(event: &Event) -> Vec<UserId> {
     match &event.body {
         EventBody::Created { members, .. } => members.iter().map(|member| member.user).collect(),
         EventBody::Member { user, role: Some(_), .. } => vec![*user],

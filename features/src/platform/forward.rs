@@ -48,7 +48,7 @@ impl Reference {
     }
 
     /// The reference of a message that `user` posts to `room` with this cmid, if that makes it a forward.
-    pub fn of_post(message: &Message, user: UserId, room: RoomId, cmid: Cmid) -> Option<Self> {
+    pub(crate) fn of_post(message: &Message, user: UserId, room: RoomId, cmid: Cmid) -> Option<Self> {
         let reference = Self::deserialize(message.custom.as_ref()?.field(CUSTOM_KEY)?).ok()?;
         (user != UserId::SYSTEM && cmid == reference.cmid(user, room)).then_some(reference)
     }
@@ -88,7 +88,7 @@ pub async fn require(host: &Host, forwarder: UserId, reference: Reference) -> Re
 }
 
 /// The forwarder and the original, if the message is a forward. It does not check who may read the forward.
-pub async fn original_of(host: &Host, room: RoomId, seq: u64) -> Result<Option<(UserId, CurrentMessage)>, RequestError> {
+pub(crate) async fn original_of(host: &Host, room: RoomId, seq: u64) -> Result<Option<(UserId, CurrentMessage)>, RequestError> {
     let (events, _) = host.messages_at_unchecked(room, &[seq]).await?;
     let Some((forwarder, reference)) = events.first().and_then(|event| Some((event.user, Reference::of(event)?))) else { return Ok(None) };
     Ok(resolve(host, forwarder, reference).await?.map(|original| (forwarder, original)))

@@ -9,7 +9,7 @@ use quick_cache::sync::Cache;
 const RECHECK_DELAY: Duration = Duration::from_millis(1);
 
 /// On success `Cache::get` finds the entry, unless it was evicted meanwhile.
-pub async fn load_once<K: Eq + Hash + Clone, V: Clone, W: Weighter<K, V> + Clone, E>(
+pub(crate) async fn load_once<K: Eq + Hash + Clone, V: Clone, W: Weighter<K, V> + Clone, E>(
     cache: &Cache<K, V, W>,
     key: K,
     load: impl Future<Output = Result<V, E>>,

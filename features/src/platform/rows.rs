@@ -121,7 +121,7 @@ pub async fn update<R: Record + Clone>(
 }
 
 /// [`transact`] for a row that reads as `empty` while it does not exist. An unchanged row is not written.
-pub async fn modify<R, T, E>(host: &Host, empty: R, change: impl Fn(&mut R) -> Result<T, E>) -> Result<T, E>
+pub(crate) async fn modify<R, T, E>(host: &Host, empty: R, change: impl Fn(&mut R) -> Result<T, E>) -> Result<T, E>
 where
     R: Record + Clone + PartialEq,
     E: From<store::Error>,

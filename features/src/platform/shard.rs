@@ -35,7 +35,7 @@ impl Shard {
         (0..=if scope == SERVER { SHARDS } else { 0 }).map(|number| Self { scope, number }).collect()
     }
 
-    pub fn is_base(self) -> bool {
+    pub(crate) fn is_base(self) -> bool {
         self.number == 0
     }
 

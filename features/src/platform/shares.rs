@@ -63,14 +63,14 @@ impl Drop for Share {
 
 /// A tenant that is alone can use every permit, but never has more callers in the common queue than there are permits. Another tenant
 /// therefore waits for one round of each tenant ahead of it, however long their backlogs are.
-pub struct FairSemaphore {
+pub(crate) struct FairSemaphore {
     permits: usize,
     common: Arc<Semaphore>,
     tenants: Mutex<HashMap<Tenant, Weak<Semaphore>>>,
     used: Gauge,
 }
 
-pub struct FairPermit {
+pub(crate) struct FairPermit {
     _common: OwnedSemaphorePermit,
     _tenant: OwnedSemaphorePermit,
     used: Gauge,

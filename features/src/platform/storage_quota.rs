@@ -51,7 +51,7 @@ async fn shards(host: &Host, user: UserId) -> Result<Vec<OwnedShard>, store::Err
 }
 
 /// Adds a file whose id is new.
-pub async fn add_file(host: &Host, user: UserId, id: FileId, bytes: u64) -> Result<(), store::Error> {
+pub(crate) async fn add_file(host: &Host, user: UserId, id: FileId, bytes: u64) -> Result<(), store::Error> {
     let add_if_fits = |shard: &mut OwnedShard| {
         let fits = shard.files.len() < SHARD_FILES_MAX;
         shard.files.extend(fits.then_some((id, bytes)));

@@ -13,7 +13,7 @@ pub fn split(entry: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Thai, Lao, Burmese, Khmer, Chinese and Japanese have no spaces between words, and Korean attaches its particles.
-pub fn continues_word(c: char) -> bool {
+pub(crate) fn continues_word(c: char) -> bool {
     c.is_alphanumeric() && !matches!(c, '\u{0e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{d7ff}')
 }
 

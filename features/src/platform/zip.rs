@@ -60,7 +60,7 @@ impl ZipStream {
     }
 
     /// Stores the content uncompressed: most uploads are compressed already.
-    pub async fn add_file(
+    pub(crate) async fn add_file(
         &mut self,
         name: &str,
         size: u64,

@@ -18,7 +18,7 @@ use crate::files::ByteStream;
 const CHUNK_BYTES: usize = 256 * 1024;
 
 /// Returns the length and content of everything that was sent, once the sender is dropped.
-pub async fn spool(directory: PathBuf, chunks: mpsc::Receiver<io::Result<Bytes>>) -> anyhow::Result<(u64, ByteStream)> {
+pub(crate) async fn spool(directory: PathBuf, chunks: mpsc::Receiver<io::Result<Bytes>>) -> anyhow::Result<(u64, ByteStream)> {
     let Spool { file, keys, length } = tokio::task::spawn_blocking(move || write_all(&directory, chunks)).await??;
     Ok((length, stream::try_unfold((tokio::fs::File::from_std(file), keys, length), read_chunk).boxed()))
 }

@@ -169,7 +169,7 @@ fn exported_name(file: &FileRecord) -> String {
     }
 }
 
-pub async fn add_json(archive: &mut ZipStream, name: &str, value: &Value) -> anyhow::Result<()> {
+pub(crate) async fn add_json(archive: &mut ZipStream, name: &str, value: &Value) -> anyhow::Result<()> {
     archive.add_text(name, format!("{value:#}\n").as_bytes()).await
 }
 

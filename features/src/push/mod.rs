@@ -22,7 +22,8 @@ pub use encrypt::encrypt;
 pub use fcm::Fcm;
 pub use payload::{Payload, PayloadKind};
 pub use response::Failure;
-pub use web::{WebPush, accepts_silent_push};
+pub use web::WebPush;
+pub(crate) use web::accepts_silent_push;
 
 use crate::platform::fault::Fault;
 
@@ -33,7 +34,7 @@ const QUEUED_PER_SERVICE: usize = 10_000;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest that `Gateway::send` takes.
-pub const SEND_TIME_MAX: Duration = QUEUE_TIMEOUT.saturating_add(REQUEST_TIMEOUT);
+pub(crate) const SEND_TIME_MAX: Duration = QUEUE_TIMEOUT.saturating_add(REQUEST_TIMEOUT);
 
 /// The mobile push services that the operator has configured.
 #[derive(Default)]

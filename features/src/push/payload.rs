@@ -62,7 +62,7 @@ impl Payload {
         Self { kind, room, seq, user: None, data_only: false, title: None, body: None }
     }
 
-    pub fn with_preview(self, title: &str, body: &str) -> Self {
+    pub(crate) fn with_preview(self, title: &str, body: &str) -> Self {
         Self {
             title: Some(shorten(title, TITLE_BYTES_MAX)).filter(|title| !title.is_empty()),
             body: Some(shorten(body, BODY_BYTES_MAX)).filter(|body| !body.is_empty()),

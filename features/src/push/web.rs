@@ -93,7 +93,7 @@ pub(super) fn origin(endpoint: &str) -> String {
 }
 
 /// Safari revokes a subscription whose pushes show no notification, and Firefox does so after at most 16 between two visits.
-pub fn accepts_silent_push(device: &PushDevice) -> bool {
+pub(crate) fn accepts_silent_push(device: &PushDevice) -> bool {
     !revokes_for_silence(&device.address)
 }
 

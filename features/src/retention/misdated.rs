@@ -18,15 +18,15 @@ use crate::Host;
 use crate::platform::host::CLOCK_TOLERANCE_MS;
 
 /// The cursor passes events without text whatever their date, so a run of misdated events can start below it.
-pub const LOOK_BACK_EVENTS: u64 = 32;
+pub(crate) const LOOK_BACK_EVENTS: u64 = 32;
 
-pub fn is_in_future(event: &Event, now: u64) -> bool {
+pub(crate) fn is_in_future(event: &Event, now: u64) -> bool {
     event.at > now + CLOCK_TOLERANCE_MS
 }
 
 /// Gives each run of events that fits between its neighbours the time of the event that follows it. Extends the page while the first
 /// unexpired message after `cursor` may be in such a run.
-pub async fn redate_runs(
+pub(crate) async fn redate_runs(
     host: &Host,
     page: &mut Vec<Arc<Event>>,
     cursor: u64,
@@ -86,7 +86,7 @@ fn client_time(event: &Event) -> Option<u64> {
 
 /// Gives the page's first run of future events the time of the event that follows it, and ends the page there. Changes nothing if the
 /// run extends to the room's head.
-pub async fn redate(host: &Host, page: &mut Vec<Arc<Event>>, head: u64, now: u64) -> anyhow::Result<()> {
+pub(crate) async fn redate(host: &Host, page: &mut Vec<Arc<Event>>, head: u64, now: u64) -> anyhow::Result<()> {
     let Some(first) = page.iter().position(|event| is_in_future(event, now)) else { return Ok(()) };
     let Some(next) = next_in_present(host, page[first].room, page[first].seq, head, now).await? else { return Ok(()) };
     // The next event may be dated in the past itself.
@@ -99,7 +99,7 @@ pub async fn redate(host: &Host, page: &mut Vec<Arc<Event>>, head: u64, now: u64
 }
 
 /// Ends the page before an event that is dated far behind an unexpired predecessor. Returns when that predecessor expires.
-pub fn cut_at_backdated(page: &mut Vec<Arc<Event>>, lifetime_ms: u64, now: u64) -> Option<u64> {
+pub(crate) fn cut_at_backdated(page: &mut Vec<Arc<Event>>, lifetime_ms: u64, now: u64) -> Option<u64> {
     let is_unexpired = |event: &Event| lifetime_ms > 0 && event.at + lifetime_ms > now && !is_in_future(event, now);
     let last = page.windows(2).position(|pair| pair[0].at > pair[1].at + CLOCK_TOLERANCE_MS && is_unexpired(&pair[0]))?;
     page.truncate(last + 1);

@@ -13,7 +13,7 @@ const RANGES_MAX: usize = 16;
 const BATCH_DELAY_MS_MAX: u64 = 3_600_000;
 const REPEATED_EVENTS_MAX: u64 = 32;
 
-pub fn current_timer(row: &RetentionRow) -> Option<u32> {
+pub(crate) fn current_timer(row: &RetentionRow) -> Option<u32> {
     row.timers.last().filter(|timer| timer.through.is_none()).map(|timer| timer.seconds)
 }
 
@@ -32,7 +32,7 @@ pub fn set_timer(row: &mut RetentionRow, seconds: u32, head: u64, ordinal: u64) 
     row.timers.len() <= TIMERS_MAX
 }
 
-pub fn drop_finished_timers(row: &mut RetentionRow) {
+pub(crate) fn drop_finished_timers(row: &mut RetentionRow) {
     row.timers.retain(|timer| timer.through.is_none_or(|through| timer.cursor < through));
 }
 
@@ -51,7 +51,7 @@ pub fn due(sent_at: u64, lifetime_ms: u64) -> u64 {
 
 /// Whether `row` only records the end of a short deletion. The next sweep repeats that with a few reads, which are cheaper than a
 /// conditional write.
-pub fn is_cheap_to_repeat(stored: &RetentionRow, row: &RetentionRow) -> bool {
+pub(crate) fn is_cheap_to_repeat(stored: &RetentionRow, row: &RetentionRow) -> bool {
     let is_near = |from: u64, to: u64| to.saturating_sub(from) <= REPEATED_EVENTS_MAX;
     let mut repeated = stored.clone();
     repeated.pending = stored.pending.filter(|(from, to)| !is_near(*from, *to));

@@ -16,11 +16,11 @@ pub fn text_of(message: &CurrentMessage) -> Cow<'_, str> {
     text
 }
 
-pub fn position_of(message: &CurrentMessage) -> Position {
+pub(crate) fn position_of(message: &CurrentMessage) -> Position {
     Position { at: message.at.min(Position::NUMBER_MAX - 1), room: message.room.0, seq: message.seq }
 }
 
-pub fn document_of(message: &CurrentMessage, version: u64) -> Document {
+pub(crate) fn document_of(message: &CurrentMessage, version: u64) -> Document {
     let has_type = |prefix: &str| message.attachments.iter().any(|attachment| attachment.content_type.starts_with(prefix));
     let kinds = [
         (Has::File, !message.attachments.is_empty()),

@@ -60,7 +60,7 @@ impl WriteFailures {
         }
     }
 
-    pub fn is_any_failing(&self) -> bool {
+    pub(crate) fn is_any_failing(&self) -> bool {
         self.local.check().is_err() || self.reported_at.lock().is_some_and(|at| at.elapsed() < REPORT_TTL)
     }
 

@@ -55,7 +55,7 @@ impl Search {
     }
 
     /// Also searches those of the `unjoined` channels that the user may browse.
-    pub async fn find_newest(&self, request: Request<Expression>, unjoined: Vec<RoomId>) -> Result<Found, RequestError> {
+    pub(crate) async fn find_newest(&self, request: Request<Expression>, unjoined: Vec<RoomId>) -> Result<Found, RequestError> {
         let Request { user, query, authors, rooms, cursor, limit } = request;
         self.find_newest_of(user, vec![Selection { query, authors, rooms, unjoined }], cursor, limit).await
     }

@@ -16,7 +16,7 @@ use crate::platform::current::{edits, message_of};
 const ROOMS_MAX: usize = 50;
 /// Shared between the rooms.
 pub const EVENTS_MAX: u64 = 5_000;
-pub const EVENTS_PER_READ: u64 = 256;
+pub(crate) const EVENTS_PER_READ: u64 = 256;
 const ROOMS_AT_ONCE: usize = 8;
 
 struct Room {

@@ -139,7 +139,7 @@ impl<F: Frame, I> Live<F, I> {
 type ByRoom<F, I> = HashMap<RoomId, Vec<Arc<Live<F, I>>>>;
 
 /// The streams of this node's rooms.
-pub struct LiveSet<F, I = ()>(Arc<Mutex<ByRoom<F, I>>>);
+pub(crate) struct LiveSet<F, I = ()>(Arc<Mutex<ByRoom<F, I>>>);
 
 impl<F, I> Default for LiveSet<F, I> {
     fn default() -> Self {

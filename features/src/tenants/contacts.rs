@@ -90,7 +90,7 @@ impl Tenants {
     }
 
     /// The workspaces that give the user contacts. For a tenant's user, only the tenant counts.
-    pub async fn workspaces_of(&self, user: UserId) -> Result<Vec<RoomId>, RequestError> {
+    pub(crate) async fn workspaces_of(&self, user: UserId) -> Result<Vec<RoomId>, RequestError> {
         if let Some(tenant) = self.of_user(user).await? {
             return Ok(if self.host.role(tenant, user).await?.is_none() { Vec::new() } else { vec![tenant] });
         }

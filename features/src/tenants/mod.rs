@@ -57,7 +57,7 @@ impl Tenants {
     }
 
     /// The workspace that the key is limited to.
-    pub async fn of_key(&self, key: IntegrationId) -> Result<Option<RoomId>, RequestError> {
+    pub(crate) async fn of_key(&self, key: IntegrationId) -> Result<Option<RoomId>, RequestError> {
         Ok(self.cached(TenancyKind::ApiKey, key.0).await?)
     }
 
@@ -182,7 +182,7 @@ pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId)
 }
 
 /// Must run before an API key creates a room. `workspace` is the key's limit.
-pub async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, kind: RoomKind) -> Result<(), RequestError> {
+pub(crate) async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, kind: RoomKind) -> Result<(), RequestError> {
     match workspace {
         None => Ok(()),
         Some(_) if kind == RoomKind::Workspace => Err(RequestError::new(ErrorCode::Forbidden, "a tenant cannot create another workspace")),

@@ -44,7 +44,7 @@ pub async fn change(host: &Host, user: UserId, edit: impl Fn(&mut Vec<ThreadMark
 }
 
 /// Marks the user's threads in a room as read up to `head`, except those with the given roots.
-pub async fn mark_room_read(
+pub(crate) async fn mark_room_read(
     host: &Host,
     user: UserId,
     room: RoomId,
@@ -71,7 +71,7 @@ pub async fn updates(host: &Host, user: UserId) -> Result<Vec<ThreadUpdate>, Err
     rows::list_all(host, Range::all(ThreadUpdate::key_of(user, RoomId::default(), 0, false), PAGE)).await
 }
 
-pub async fn delete_updates(host: &Host, updates: &[ThreadUpdate]) -> Result<(), Error> {
+pub(crate) async fn delete_updates(host: &Host, updates: &[ThreadUpdate]) -> Result<(), Error> {
     for page in updates.chunks(PAGE) {
         host.records().put_many(page.iter().map(|update| Write::delete(update.key(), update.last)).collect()).await?;
     }

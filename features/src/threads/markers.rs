@@ -8,7 +8,7 @@ use schema::record::{ThreadMarker, ThreadUpdate};
 /// A thread that drops off a user's list stays followed, and returns with its next reply.
 const LISTED_MAX: usize = 500;
 
-pub fn is_followed(marker: &ThreadMarker) -> bool {
+pub(crate) fn is_followed(marker: &ThreadMarker) -> bool {
     marker.last > 0
 }
 
@@ -17,7 +17,7 @@ pub fn position(markers: &[ThreadMarker], room: RoomId, root: u64) -> Option<usi
 }
 
 /// `new.read` applies only to a thread that was not followed. The marker rises to at least `read`.
-pub fn move_to_top(markers: &mut Vec<ThreadMarker>, new: ThreadMarker, read: u64) {
+pub(crate) fn move_to_top(markers: &mut Vec<ThreadMarker>, new: ThreadMarker, read: u64) {
     let old = position(markers, new.room, new.root).map_or(new, |index| markers.remove(index));
     let read = if is_followed(&old) { read } else { read.max(new.read) };
     markers.insert(0, ThreadMarker { last: old.last.max(new.last), read: old.read.max(read), ..new });

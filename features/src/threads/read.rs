@@ -20,7 +20,7 @@ const LATEST_MAX: usize = 3;
 const LATEST_SCANNED: u64 = 20;
 const THREADS_AT_ONCE: usize = 16;
 
-pub fn summary_of(thread: &ThreadRow) -> ThreadSummary {
+pub(crate) fn summary_of(thread: &ThreadRow) -> ThreadSummary {
     ThreadSummary {
         root: thread.root,
         replies: thread.posted.saturating_sub(thread.deleted),

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub const MANIFEST: &str = "hubbub.jsonl";
 /// The type of each room that has one, by the room's key. An import skips it.
 pub(super) const ROOM_TYPES: &str = "room_types.json";
-pub const ARCHIVE_VERSION: u32 = 1;
+pub(crate) const ARCHIVE_VERSION: u32 = 1;
 
 /// An item must follow the items that it refers to by key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

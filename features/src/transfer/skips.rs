@@ -2,22 +2,22 @@
 
 /// Counts a message once, however many of its fields are listed.
 pub const TEXT: &str = "message with text that was left out";
-pub const ERASED_AUTHOR: &str = "message of an erased account";
-pub const DELETED_CHANNEL: &str = "message in a deleted channel, or with an erased account";
-pub const MISSING_CONTENT: &str = "content that the export lacks";
-pub const UNLISTED_DAY: &str = "day of a conversation that the export does not list";
-pub const LEGACY_FOLDER: &str = "day in a folder whose name is not UTF-8";
-pub const CANVAS: &str = "canvas or other file beside a channel's messages";
-pub const HIDDEN_FILE: &str = "file hidden by Slack's free plan";
-pub const DELETED_FILE: &str = "file deleted in Slack";
-pub const UNEXPORTED_FILE: &str = "file that Slack did not export";
+pub(crate) const ERASED_AUTHOR: &str = "message of an erased account";
+pub(crate) const DELETED_CHANNEL: &str = "message in a deleted channel, or with an erased account";
+pub(crate) const MISSING_CONTENT: &str = "content that the export lacks";
+pub(crate) const UNLISTED_DAY: &str = "day of a conversation that the export does not list";
+pub(crate) const LEGACY_FOLDER: &str = "day in a folder whose name is not UTF-8";
+pub(crate) const CANVAS: &str = "canvas or other file beside a channel's messages";
+pub(crate) const HIDDEN_FILE: &str = "file hidden by Slack's free plan";
+pub(crate) const DELETED_FILE: &str = "file deleted in Slack";
+pub(crate) const UNEXPORTED_FILE: &str = "file that Slack did not export";
 /// The error follows.
-pub const FAILED_FILE: &str = "file: ";
+pub(crate) const FAILED_FILE: &str = "file: ";
 /// Stands between the name of an export's object and the path of a field that was not imported.
 pub const FIELD: &str = " field `";
 
 /// Whether the key means a lost message, text or file.
-pub fn is_loss(key: &str) -> bool {
+pub(crate) fn is_loss(key: &str) -> bool {
     let losses = [
         TEXT,
         ERASED_AUTHOR,

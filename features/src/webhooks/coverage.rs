@@ -5,7 +5,7 @@ use schema::record::WebhookRecord;
 
 use super::delivery::covers_room;
 
-pub fn starts_at(stored: &WebhookRecord, room: RoomId) -> u64 {
+pub(crate) fn starts_at(stored: &WebhookRecord, room: RoomId) -> u64 {
     let own = stored.room_starts.iter().find(|(other, _)| *other == room);
     own.map_or(stored.others_start, |(_, start)| *start).max(stored.webhook.created_at)
 }

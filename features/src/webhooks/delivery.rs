@@ -85,11 +85,11 @@ pub struct Attempt {
     pub replay: bool,
 }
 
-pub fn covers_room(webhook: &WebhookTarget, room: RoomId) -> bool {
+pub(crate) fn covers_room(webhook: &WebhookTarget, room: RoomId) -> bool {
     webhook.rooms.is_empty() || webhook.rooms.contains(&room)
 }
 
-pub fn matches_filters(webhook: &WebhookTarget, event: &Event) -> bool {
+pub(crate) fn matches_filters(webhook: &WebhookTarget, event: &Event) -> bool {
     (webhook.events.is_empty() || webhook.events.contains(&WebhookEventType::of(&event.body))) && covers_room(webhook, event.room)
 }
 

@@ -20,7 +20,7 @@ const SHARDS: u8 = 64;
 const FLUSH_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
-pub struct DeliveryLog {
+pub(crate) struct DeliveryLog {
     unsaved: Mutex<HashMap<IntegrationId, Vec<WebhookDelivery>>>,
 }
 

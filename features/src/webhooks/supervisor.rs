@@ -20,7 +20,7 @@ use crate::{Host, feed, jobs};
 const CONCURRENCY: usize = 64;
 const CURSORS_PER_PAGE: usize = 500;
 
-pub fn consumer_name(webhook: IntegrationId) -> String {
+pub(crate) fn consumer_name(webhook: IntegrationId) -> String {
     format!("webhook:{webhook}")
 }
 

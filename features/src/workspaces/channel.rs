@@ -69,7 +69,7 @@ impl Sum for Changes {
     }
 }
 
-pub struct Reconciler<'a> {
+pub(crate) struct Reconciler<'a> {
     pub host: &'a Host,
     pub workspace: RoomId,
     pub channel: RoomId,

@@ -27,7 +27,7 @@ pub enum State {
     Done,
 }
 
-pub struct Info {
+pub(crate) struct Info {
     file: Option<PathBuf>,
     wait: bool,
     content: Value,

@@ -42,7 +42,7 @@ impl Load {
         Self { scenario, options, prepared }
     }
 
-    pub fn without_users(mut self) -> Self {
+    pub(crate) fn without_users(mut self) -> Self {
         self.scenario.population.users = 0;
         self.scenario.rooms.clear();
         self.prepared.accounts.clear();

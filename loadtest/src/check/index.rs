@@ -40,7 +40,7 @@ pub enum ResponseKind {
 }
 
 impl RequestRecord {
-    pub fn is_acked(&self) -> bool {
+    pub(crate) fn is_acked(&self) -> bool {
         self.acks().next().is_some()
     }
     /// Returns the time and seq of each acknowledgement.
@@ -108,7 +108,7 @@ impl<'a> Index<'a> {
     }
 
     /// Returns all observations, in order for each device.
-    pub fn observations(&self) -> impl Iterator<Item = Observation<'a>> {
+    pub(crate) fn observations(&self) -> impl Iterator<Item = Observation<'a>> {
         self.run.devices.iter().flat_map(|device| {
             device.lines.iter().flat_map(move |line| {
                 let (room, events) = match &line.1 {
@@ -129,7 +129,7 @@ impl<'a> Index<'a> {
     }
 
     /// Returns for each room `(time, highest seq acknowledged so far)`, sorted by time. `only_device` restricts the acks to one device.
-    pub fn acked_until(&self, only_device: Option<usize>) -> HashMap<RoomId, Vec<(u64, u64)>> {
+    pub(crate) fn acked_until(&self, only_device: Option<usize>) -> HashMap<RoomId, Vec<(u64, u64)>> {
         let mut rooms: HashMap<RoomId, Vec<(u64, u64)>> = HashMap::new();
         for (key, device, at_us, seq) in self.acks() {
             if only_device.is_none_or(|only| only == device) {
@@ -149,7 +149,7 @@ impl<'a> Index<'a> {
 }
 
 /// Returns the highest seq before `time_us` in a list from [`Index::acked_until`], or 0.
-pub fn highest_before(acks: Option<&Vec<(u64, u64)>>, time_us: u64) -> u64 {
+pub(crate) fn highest_before(acks: Option<&Vec<(u64, u64)>>, time_us: u64) -> u64 {
     let Some(acks) = acks else { return 0 };
     let count = acks.partition_point(|(at_us, _)| *at_us < time_us);
     count.checked_sub(1).map_or(0, |last| acks[last].1)

@@ -6,7 +6,8 @@ use schema::{DeviceId, ErrorCode, Event, EventBody, Role, RoomKind};
 
 use super::{Rule, Tolerances, Verdict, check};
 use crate::client::request;
-pub use crate::fixtures::{cmid, message_body, room, user};
+pub(crate) use crate::fixtures::message_body;
+pub use crate::fixtures::{cmid, room, user};
 use crate::history::{Entry, Line, ObservedEvent, RequestKey, Run};
 
 /// A history of one room. Device n belongs to user n, and the clock advances with every line.
@@ -30,7 +31,7 @@ impl Script {
     }
 
     /// Like [`Self::valid`], without the devices' end entries.
-    pub fn with_posts() -> Self {
+    pub(crate) fn with_posts() -> Self {
         let mut script = Self::with_room();
         for (device, id) in [(1, 2), (2, 3), (1, 4)] {
             script.posted(device, id, "hi");
@@ -40,7 +41,7 @@ impl Script {
     }
 
     /// A new room with both devices connected.
-    pub fn with_room() -> Self {
+    pub(crate) fn with_room() -> Self {
         let mut script = Self::default();
         (1..=2).for_each(|device| script.add(device, Entry::Hello { resume: Vec::new() }));
         (1..=2).for_each(|device| script.add(device, Entry::Ready { heads: Vec::new() }));
@@ -109,7 +110,7 @@ impl Script {
     pub fn end(&mut self, device: u8, last_seq: u64) {
         self.add(device, Entry::End { unknown: Vec::new(), have: vec![Resume { room: room(), seq: last_seq }] });
     }
-    pub fn end_unknown(&mut self, device: u8, id: u8, last_seq: u64) {
+    pub(crate) fn end_unknown(&mut self, device: u8, id: u8, last_seq: u64) {
         let unknown = vec![RequestKey { room: room(), cmid: cmid(id) }];
         self.add(device, Entry::End { unknown, have: vec![Resume { room: room(), seq: last_seq }] });
     }
@@ -123,12 +124,12 @@ impl Script {
         check(&self.run(), Tolerances::default())
     }
 
-    pub fn assert_violates(&self, rule: Rule) {
+    pub(crate) fn assert_violates(&self, rule: Rule) {
         let verdict = self.verdict();
         assert!(verdict.violates(rule), "{rule:?} should be violated:\n{verdict}");
     }
     /// Ignores violations of other rules.
-    pub fn assert_holds(&self, rule: Rule) {
+    pub(crate) fn assert_holds(&self, rule: Rule) {
         let verdict = self.verdict();
         assert!(!verdict.violates(rule), "{rule:?} should hold:\n{verdict}");
     }

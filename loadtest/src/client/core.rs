@@ -131,7 +131,7 @@ impl Core {
     }
 
     /// Returns the ID under which the page will appear in `Effects::pages`.
-    pub fn request_page(&mut self, now_us: u64, request: PageRequest, fx: &mut Effects) -> u32 {
+    pub(crate) fn request_page(&mut self, now_us: u64, request: PageRequest, fx: &mut Effects) -> u32 {
         self.send_page_request(now_us, request, false, fx)
     }
 
@@ -158,7 +158,7 @@ impl Core {
         }
     }
 
-    pub fn on_disconnect(&mut self, fx: &mut Effects) {
+    pub(crate) fn on_disconnect(&mut self, fx: &mut Effects) {
         self.ready = false;
         for (room, cmid, seq) in self.outbox.on_disconnect() {
             record_commit(room, cmid, Some(seq), fx);

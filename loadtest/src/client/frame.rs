@@ -156,9 +156,9 @@ pub(crate) fn parse_header(bytes: &[u8]) -> Result<Option<FrameHeader>, Protocol
 
 pub const TEXT: u8 = 1;
 pub const BINARY: u8 = 2;
-pub const CLOSE: u8 = 8;
+pub(crate) const CLOSE: u8 = 8;
 pub(crate) const PING: u8 = 9;
-pub const PONG: u8 = 10;
+pub(crate) const PONG: u8 = 10;
 
 /// Appends one masked, final frame.
 pub fn write(out: &mut BytesMut, opcode: u8, payload: &[u8], mask: [u8; 4]) {

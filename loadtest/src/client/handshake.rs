@@ -36,7 +36,7 @@ impl Upgrade<'_> {
     }
 
     /// Returns the length of the response that `bytes` start with, or `None` if it is incomplete. Fails if the server did not upgrade.
-    pub fn check_response(self, bytes: &[u8]) -> Result<Option<usize>, Error> {
+    pub(crate) fn check_response(self, bytes: &[u8]) -> Result<Option<usize>, Error> {
         let Some(end) = bytes.windows(4).position(|four| four == b"\r\n\r\n") else {
             return if bytes.len() > HEADER_BYTES_MAX { Err(Error::Http("response headers exceed 16 KiB".to_owned())) } else { Ok(None) };
         };

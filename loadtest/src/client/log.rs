@@ -83,7 +83,7 @@ impl RoomLog {
     }
 
     /// Discards the events beyond a gap, which are sent again after the reconnect.
-    pub fn on_disconnect(&mut self) {
+    pub(crate) fn on_disconnect(&mut self) {
         self.ahead.clear();
         self.filling = false;
     }

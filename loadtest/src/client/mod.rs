@@ -212,7 +212,7 @@ impl Client {
     }
 
     /// Drops the connection as a network failure would. The client reconnects by itself.
-    pub async fn drop_connection(&self) -> Result<(), Error> {
+    pub(crate) async fn drop_connection(&self) -> Result<(), Error> {
         self.command(Command::DropConnection).await
     }
 

@@ -48,7 +48,7 @@ impl Default for Outbox {
 }
 
 impl Outbox {
-    pub fn set_in_flight_max(&mut self, max: usize) {
+    pub(crate) fn set_in_flight_max(&mut self, max: usize) {
         self.in_flight_max = max.max(1);
     }
 
@@ -109,17 +109,17 @@ impl Outbox {
         self.rooms.values().filter(waiting).map(|queue| queue.not_before).min()
     }
 
-    pub fn has_in_flight(&self) -> bool {
+    pub(crate) fn has_in_flight(&self) -> bool {
         !self.in_flight.is_empty()
     }
 
     /// Returns `None` if the request was already answered.
-    pub fn request_by_id(&self, id: u32) -> Option<(RoomId, Cmid)> {
+    pub(crate) fn request_by_id(&self, id: u32) -> Option<(RoomId, Cmid)> {
         self.in_flight.get(&id).copied()
     }
 
     /// Records that the request's event arrived. Returns whether the request is in flight on this connection, so a response will follow.
-    pub fn mark_seen(&mut self, room: RoomId, cmid: Cmid, seq: u64) -> bool {
+    pub(crate) fn mark_seen(&mut self, room: RoomId, cmid: Cmid, seq: u64) -> bool {
         let item = self.rooms.get_mut(&room).and_then(|queue| queue.items.iter_mut().find(|item| item.cmid == cmid));
         item.is_some_and(|item| {
             item.seen = Some(seq);
@@ -128,7 +128,7 @@ impl Outbox {
     }
 
     /// Removes a committed request. Returns `false` if it was not in the outbox.
-    pub fn on_committed(&mut self, room: RoomId, cmid: Cmid) -> bool {
+    pub(crate) fn on_committed(&mut self, room: RoomId, cmid: Cmid) -> bool {
         if let Some(queue) = self.rooms.get_mut(&room) {
             queue.consecutive_refusals = 0;
         }
@@ -136,7 +136,7 @@ impl Outbox {
     }
 
     /// Removes a permanently refused request. Requests that named it as `prev` now name its predecessor.
-    pub fn on_refused(&mut self, room: RoomId, cmid: Cmid) -> bool {
+    pub(crate) fn on_refused(&mut self, room: RoomId, cmid: Cmid) -> bool {
         let Some(removed) = self.remove(room, cmid) else { return false };
         let predecessor = removed.fixed.and_then(|(_, prev)| prev);
         for item in self.rooms.get_mut(&room).into_iter().flat_map(|queue| &mut queue.items) {
@@ -163,7 +163,7 @@ impl Outbox {
     }
 
     /// Marks all requests in flight for resending, except those whose event has arrived. Those are removed and returned.
-    pub fn on_disconnect(&mut self) -> Vec<(RoomId, Cmid, u64)> {
+    pub(crate) fn on_disconnect(&mut self) -> Vec<(RoomId, Cmid, u64)> {
         self.in_flight.clear();
         let seen = |(room, queue): (&RoomId, &Queue)| {
             queue.items.iter().filter_map(|item| Some((*room, item.cmid, item.seen?))).collect::<Vec<_>>()

@@ -63,7 +63,7 @@ pub fn parts(frame: &ClientEvent) -> Option<(RequestHeader, RoomCommand)> {
 }
 
 /// Whether `body` is the event that `act` from `sender` must produce.
-pub fn matches_event(command: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
+pub(crate) fn matches_event(command: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
     match (command, body) {
         (RoomCommand::Post { text, reply, origin }, EventBody::Message(m)) => m.text == *text && m.reply == *reply && m.origin == *origin,
         (RoomCommand::Edit { target, text }, EventBody::Edit { target: at, text: now, .. }) => target == at && text == now,

@@ -84,7 +84,7 @@ impl Socket {
         frame::write_event(&mut self.out, self.format, event);
     }
 
-    pub fn unsent_bytes(&self) -> usize {
+    pub(crate) fn unsent_bytes(&self) -> usize {
         self.out.len()
     }
 
@@ -117,7 +117,7 @@ impl Socket {
     }
 
     /// Returns the next complete event that is already buffered.
-    pub fn try_receive(&mut self) -> Result<Option<Received>, Error> {
+    pub(crate) fn try_receive(&mut self) -> Result<Option<Received>, Error> {
         loop {
             let body = match self.incoming.next_payload(self.format, &mut self.out) {
                 Ok(Some(body)) => body,
@@ -139,7 +139,7 @@ impl Socket {
     }
 
     /// Returns the stream and the bytes already read from it, for callers that parse frames themselves.
-    pub fn into_raw(self) -> (Stream, BytesMut) {
+    pub(crate) fn into_raw(self) -> (Stream, BytesMut) {
         (self.stream, self.incoming.buffer)
     }
 }

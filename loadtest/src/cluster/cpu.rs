@@ -48,7 +48,7 @@ impl CpuSnapshot {
     }
 
     /// Returns the mean use since `before`, in cores. A node that was added in between counts in full, and one that exited is left out.
-    pub fn metrics_since(&self, before: &Self) -> Vec<HeadlineMetric> {
+    pub(crate) fn metrics_since(&self, before: &Self) -> Vec<HeadlineMetric> {
         let elapsed_us = self.taken_at.duration_since(before.taken_at).as_micros().max(1) as f64;
         let metric = |name: &str, used_us: u64| HeadlineMetric::cost(name, used_us as f64 / elapsed_us, "cores");
         let node_us = |(pid, us): (&u32, &u64)| us.saturating_sub(before.nodes_us.get(pid).copied().unwrap_or(0));
@@ -70,7 +70,7 @@ impl CpuSnapshot {
     }
 
     /// How busy all the machine's cores were since `before`.
-    pub fn machine_percent_since(&self, before: &Self) -> f64 {
+    pub(crate) fn machine_percent_since(&self, before: &Self) -> f64 {
         self.machine.percent_since(&before.machine)
     }
 }

@@ -124,7 +124,7 @@ impl LocalCluster {
     }
 
     /// Stops the newest node and removes it from the cluster.
-    pub async fn remove_last_node(&self) -> Result<()> {
+    pub(crate) async fn remove_last_node(&self) -> Result<()> {
         let last = self.members().pop().context("the cluster has no nodes")?;
         self.remove_node(&last).await
     }
@@ -153,7 +153,7 @@ impl LocalCluster {
 pub(super) const CLOCK_FILE: &str = "clock";
 
 /// Returns the environment that makes a node read its clock offset from the file in `folder`. Fails if libfaketime is missing.
-pub fn faketime_environment(folder: &Path) -> Result<Vec<(&'static str, String)>> {
+pub(crate) fn faketime_environment(folder: &Path) -> Result<Vec<(&'static str, String)>> {
     let libraries = std::fs::read_dir("/usr/lib").into_iter().flatten().flatten();
     let library = libraries.map(|entry| entry.path().join("faketime/libfaketimeMT.so.1")).find(|library| library.exists());
     let library = library.context("libfaketime is missing: `apt-get install libfaketime`")?;

@@ -20,7 +20,7 @@ use tokio::sync::OwnedMutexGuard;
 
 pub(crate) use cpu::CpuSnapshot;
 pub use database::Database;
-pub use net::Net;
+pub(crate) use net::Net;
 pub use status::Status;
 
 use crate::process::{self, Key, LaunchOptions, Process};
@@ -135,7 +135,7 @@ impl LocalCluster {
         Ok(cluster)
     }
 
-    pub fn has_net(&self) -> bool {
+    pub(crate) fn has_net(&self) -> bool {
         self.net.is_some()
     }
 
@@ -301,12 +301,12 @@ impl LocalCluster {
     }
 
     /// Returns a metric of the store process, by labels.
-    pub async fn store_metric(&self, name: &str) -> Result<Vec<(String, f64)>> {
+    pub(crate) async fn store_metric(&self, name: &str) -> Result<Vec<(String, f64)>> {
         self.store.lock().await.metric(name).await
     }
 
     /// Returns the user and system CPU time of the store process or of the database's processes.
-    pub async fn store_cpu_us(&self) -> Result<u64> {
+    pub(crate) async fn store_cpu_us(&self) -> Result<u64> {
         self.store.lock().await.cpu_us()
     }
 

@@ -22,7 +22,7 @@ pub type Host = usize;
 type Losses = BTreeMap<Host, BTreeMap<Host, u32>>;
 
 #[derive(Debug)]
-pub struct Net {
+pub(crate) struct Net {
     /// The prefix of the namespaces' names. `<prefix>hub` contains the bridge.
     prefix: String,
     hosts: usize,

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 #[derive(Deserialize)]
-pub struct StatusOutput {
+pub(crate) struct StatusOutput {
     pub status: Status,
 }
 
@@ -33,7 +33,7 @@ impl Status {
         self.leader.is_some() && self.moving == 0 && self.nodes.len() == nodes && self.nodes.iter().all(is_healthy)
     }
 
-    pub fn leader_address(&self) -> Option<&str> {
+    pub(crate) fn leader_address(&self) -> Option<&str> {
         self.nodes.iter().find(|entry| Some(entry.node) == self.leader).map(|entry| entry.address.as_str())
     }
 

@@ -61,7 +61,7 @@ pub struct ExpectedRoom {
 }
 
 impl ExpectedRoom {
-    pub fn set_member(&mut self, seq: u64, is_member: bool) {
+    pub(crate) fn set_member(&mut self, seq: u64, is_member: bool) {
         self.membership.insert(seq, is_member);
     }
 
@@ -75,7 +75,7 @@ impl ExpectedRoom {
     }
 
     /// Whether the event at `seq` is for this user. That includes the user's own addition and removal.
-    pub fn may_receive(&self, seq: u64) -> bool {
+    pub(crate) fn may_receive(&self, seq: u64) -> bool {
         self.membership.range(..=seq).next_back().is_some_and(|(since, is_member)| *is_member || *since == seq)
     }
 
@@ -84,7 +84,7 @@ impl ExpectedRoom {
         self.markers.last().copied().unwrap_or_default()
     }
 
-    pub fn allows_marker(&self, marker: Position) -> bool {
+    pub(crate) fn allows_marker(&self, marker: Position) -> bool {
         marker == self.marker() || (marker > self.marker() && self.uncertain_markers.contains(&marker))
     }
 }
@@ -109,7 +109,7 @@ impl Expected {
     }
 
     /// Records an attempt that was not answered, or was refused temporarily.
-    pub fn add_uncertain(&mut self, change: Change) {
+    pub(crate) fn add_uncertain(&mut self, change: Change) {
         match change {
             Change::Marker(room, marker) => _ = self.room(room).uncertain_markers.insert(marker),
             Change::Draft(room, text) => self.room(room).draft.add_uncertain(text),
@@ -118,7 +118,7 @@ impl Expected {
     }
 
     /// Makes an acknowledged marker uncertain, because its node crashed and the client could not send it again.
-    pub fn withdraw_marker(&mut self, room: RoomId, marker: Position) {
+    pub(crate) fn withdraw_marker(&mut self, room: RoomId, marker: Position) {
         let room = self.room(room);
         room.markers.remove(&marker);
         room.uncertain_markers.insert(marker);

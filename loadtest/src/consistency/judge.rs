@@ -159,7 +159,7 @@ pub fn removals(expected: &Expected, observation: &Observation) -> Vec<Breach> {
 }
 
 /// Checks that a connection has missed no event without being told.
-pub fn continuity(observation: &Observation) -> Vec<Breach> {
+pub(crate) fn continuity(observation: &Observation) -> Vec<Breach> {
     let mut breaches = Vec::new();
     for (room, seqs) in &observation.view.skipped {
         let mut recorder = Recorder { observation, room: Some(*room), breaches: &mut breaches };

@@ -26,7 +26,7 @@ use crate::users::{TestUser, create_rooms};
 pub const USERS: usize = 24;
 const ROOMS: usize = 5;
 /// A user's first connections are never closed by the client. The others are tabs that it opens during the run.
-pub const PERMANENT_DEVICES: usize = 2;
+pub(crate) const PERMANENT_DEVICES: usize = 2;
 pub const DEVICES: usize = 4;
 /// After this long without a response, a request has an unknown outcome and is retried.
 pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -156,7 +156,7 @@ impl Population {
         Ok(posted)
     }
 
-    pub async fn set_member(&self, node: usize, room: RoomId, user: &User, is_member: bool) -> Result<()> {
+    pub(crate) async fn set_member(&self, node: usize, room: RoomId, user: &User, is_member: bool) -> Result<()> {
         let path = format!("/v1/rooms/{room}/members/{}", user.login.id);
         let method = if is_member { Method::PUT } else { Method::DELETE };
         let changed = self.append(node, method, &path, is_member.then(|| json!({}))).await?;

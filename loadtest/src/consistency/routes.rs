@@ -22,7 +22,7 @@ pub async fn room_list(population: &Population, user: &User, node: usize) -> Res
 }
 
 /// `GET /v1/rooms/{room}` for every room, also those of which the user is no member.
-pub async fn each_room(population: &Population, user: &User, node: usize) -> Result<Observation> {
+pub(crate) async fn each_room(population: &Population, user: &User, node: usize) -> Result<Observation> {
     let source = format!("GET /v1/rooms/{{room}} on {}", population.node(node).node);
     let mut rooms: Vec<RoomState> = Vec::new();
     for room in &population.rooms {

@@ -50,7 +50,7 @@ impl View {
     }
 
     /// Whether the server has told the client to fetch this event.
-    pub fn is_in_gap(&self, room: RoomId, seq: u64) -> bool {
+    pub(crate) fn is_in_gap(&self, room: RoomId, seq: u64) -> bool {
         self.gaps.iter().any(|(gap_room, seqs)| *gap_room == room && seqs.contains(&seq))
     }
 
@@ -78,7 +78,7 @@ impl View {
     }
 
     /// Also applies the connection's own acknowledged changes, which the server does not echo.
-    pub fn apply_change(&mut self, change: Change) {
+    pub(crate) fn apply_change(&mut self, change: Change) {
         match change {
             Change::Marker(room, marker) => _ = self.rooms.entry(room).and_modify(|room| room.marker = room.marker.max(marker)),
             Change::Draft(room, text) => _ = self.rooms.entry(room).and_modify(|room| room.draft = text),

@@ -56,6 +56,6 @@ pub fn find(bytes: &[u8], needle: &[u8]) -> Option<usize> {
 }
 
 /// Parses the digits that `bytes` start with.
-pub fn leading_number(bytes: &[u8]) -> u64 {
+pub(crate) fn leading_number(bytes: &[u8]) -> u64 {
     bytes.iter().take_while(|byte| byte.is_ascii_digit()).fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
 }

@@ -22,7 +22,7 @@ const SWEEP: Duration = Duration::from_millis(10);
 
 /// A scheduled post.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Arrival {
+pub(crate) struct Arrival {
     /// Time since the start of the round.
     pub at: Duration,
     pub room: usize,
@@ -104,14 +104,14 @@ impl Clients {
     }
 
     /// Sends one post, and waits until every reading member of the room has it.
-    pub fn post_and_wait(&mut self, member: usize, room: usize) -> Result<()> {
+    pub(crate) fn post_and_wait(&mut self, member: usize, room: usize) -> Result<()> {
         self.ledger.offer(member, room, now_us());
         self.flush(member)?;
         self.wait_until("the delivery of a post to all members", |ledger| ledger.rooms[room].in_flight() == 0)
     }
 
     /// Keeps `in_flight` posts on their way in every room for `duration`, and then [finishes](Self::finish).
-    pub fn closed_loop(&mut self, in_flight: usize, duration: Duration) -> Result<Counts> {
+    pub(crate) fn closed_loop(&mut self, in_flight: usize, duration: Duration) -> Result<Counts> {
         let started = Instant::now();
         while started.elapsed() < duration {
             for room in 0..self.ledger.rooms.len() {
@@ -126,7 +126,7 @@ impl Clients {
     }
 
     /// Sends each post at its time after `start_us`, whether or not earlier ones were delivered. Returns after sending the last.
-    pub fn open_loop(&mut self, start_us: u64, arrivals: impl IntoIterator<Item = Arrival>, wait: Wait) -> Result<()> {
+    pub(crate) fn open_loop(&mut self, start_us: u64, arrivals: impl IntoIterator<Item = Arrival>, wait: Wait) -> Result<()> {
         let mut next_read = Instant::now();
         for arrival in arrivals {
             let due_us = start_us + arrival.at.as_micros() as u64;

@@ -18,16 +18,16 @@ impl Cursor {
         self.next.checked_sub(1)
     }
 
-    pub fn first_missing(&self) -> Option<u64> {
+    pub(crate) fn first_missing(&self) -> Option<u64> {
         self.gaps.first().map(|gap| gap.start)
     }
 
-    pub fn last_missing(&self) -> Option<u64> {
+    pub(crate) fn last_missing(&self) -> Option<u64> {
         self.gaps.last().map(|gap| gap.end - 1)
     }
 
     /// The seq up to which nothing is missing.
-    pub fn complete_to(&self) -> Option<u64> {
+    pub(crate) fn complete_to(&self) -> Option<u64> {
         self.first_missing().unwrap_or(self.next).checked_sub(1)
     }
 
@@ -35,7 +35,7 @@ impl Cursor {
         self.next = head + 1;
     }
 
-    pub fn on_live(&mut self, seqs: &Range<u64>) -> Result<()> {
+    pub(crate) fn on_live(&mut self, seqs: &Range<u64>) -> Result<()> {
         if !seqs.is_empty() {
             ensure!(self.next > 0, "seq {} arrived before the subscription was confirmed", seqs.start);
             ensure!(seqs.start >= self.next, "seq {} arrived again, after seq {}", seqs.start, self.next - 1);
@@ -46,14 +46,14 @@ impl Cursor {
     }
 
     /// Applies the range of `reaction_totals`, which may overlap earlier seqs.
-    pub fn on_reactions(&mut self, seqs: &Range<u64>) -> Result<()> {
+    pub(crate) fn on_reactions(&mut self, seqs: &Range<u64>) -> Result<()> {
         ensure!(seqs.start <= self.next, "totals from seq {} arrived, but seq {} was due", seqs.start, self.next);
         self.next = self.next.max(seqs.end);
         Ok(())
     }
 
     /// Applies messages that were fetched backwards from the last missing seq. Returns the seqs that were missing.
-    pub fn on_older_page(&mut self, seqs: &Range<u64>) -> Range<u64> {
+    pub(crate) fn on_older_page(&mut self, seqs: &Range<u64>) -> Range<u64> {
         let Some(gap) = self.gaps.last_mut().filter(|gap| seqs.contains(&(gap.end - 1))) else { return 0..0 };
         let filled = seqs.start.max(gap.start)..gap.end;
         gap.end = filled.start;
@@ -64,7 +64,7 @@ impl Cursor {
     }
 
     /// The live stream continues after `head`, and the events before that must be fetched.
-    pub fn skip_to(&mut self, head: u64) -> Result<()> {
+    pub(crate) fn skip_to(&mut self, head: u64) -> Result<()> {
         ensure!(head + 1 >= self.next, "the stream restarts after seq {head}, but seq {} was already delivered", self.next - 1);
         if head >= self.next {
             self.gaps.push(self.next..head + 1);

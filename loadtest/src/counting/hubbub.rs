@@ -18,7 +18,7 @@ use crate::users::TestUser;
 const SIGN_IN_ATTEMPTS: usize = 9;
 
 /// Each user is one member, who connects to `node_of` its number from its own loopback address.
-pub fn adapter(rooms: &[RoomId], users: &[TestUser], node_of: impl Fn(usize) -> Target) -> Adapter {
+pub(crate) fn adapter(rooms: &[RoomId], users: &[TestUser], node_of: impl Fn(usize) -> Target) -> Adapter {
     let login = |(member, user): (usize, &TestUser)| {
         (node_of(member).with_source(0, member), Format::Json.encode(&hello(user.tokens.access.clone(), user.device, Vec::new())))
     };
@@ -59,13 +59,13 @@ pub fn classify(message: &[u8]) -> Kind {
     }
 }
 
-pub fn write_post(out: &mut BytesMut, header: RequestHeader, text: &str) {
+pub(crate) fn write_post(out: &mut BytesMut, header: RequestHeader, text: &str) {
     let command = RoomCommand::Post { text: text.to_owned(), reply: None, origin: None };
     frame::write_event(out, Format::Json, &request::frame(header, command));
 }
 
 /// Appends a request for the page that follows `after`, or for the last one.
-pub fn write_history(out: &mut BytesMut, id: u32, room: RoomId, after: Option<u64>, limit: u16) {
+pub(crate) fn write_history(out: &mut BytesMut, id: u32, room: RoomId, after: Option<u64>, limit: u16) {
     let request = History { id, room, before: None, after, around: None, at: None, limit: Some(limit) };
     frame::write_event(out, Format::Json, &ClientEvent::History(request));
 }

@@ -16,7 +16,7 @@ use super::text::{self, Finder};
 use super::{Connection, Counts, hubbub, now_us};
 
 /// The id of every request that is not a post. Equal requests thus get equal responses, which are decoded only once.
-pub const UNTRACKED_ID: u32 = u32::MAX;
+pub(crate) const UNTRACKED_ID: u32 = u32::MAX;
 const PAGE_SIZE: u16 = 200;
 /// Applies if a refusal names no delay.
 const RETRY_MS: u32 = 200;

@@ -4,7 +4,7 @@
 //! [`Clients`] drives the members of a benchmark's rooms on any server, and fails if a connection is lost. A scenario's viewers
 //! reconnect instead. They share the sockets, the framing, the decoder and the order check.
 
-pub mod adapter;
+pub(crate) mod adapter;
 pub mod centrifugo;
 mod clients;
 mod connection;
@@ -19,11 +19,13 @@ mod sockets;
 pub mod text;
 mod timer;
 
-pub use clients::{Arrival, Clients, STALL_TIMEOUT, Wait};
+pub(crate) use clients::Arrival;
+pub use clients::{Clients, STALL_TIMEOUT, Wait};
 pub use connection::{Connection, Input, Stop, Transport};
 pub use counts::Counts;
-pub use ledger::{Policy, UNTRACKED_ID};
+pub use ledger::Policy;
+pub(crate) use ledger::UNTRACKED_ID;
 pub use outbox::WINDOW;
 pub use room::Checksum;
-pub use sockets::Sockets;
+pub(crate) use sockets::Sockets;
 pub use timer::now_us;

@@ -48,7 +48,7 @@ impl Outbox {
         self.posts.is_empty()
     }
 
-    pub fn has_posted(&self) -> bool {
+    pub(crate) fn has_posted(&self) -> bool {
         self.last_id > 0
     }
 
@@ -85,7 +85,7 @@ impl Outbox {
     }
 
     /// Forgets the posts in flight, for a server that does not respond to them.
-    pub fn forget_sent(&mut self) {
+    pub(crate) fn forget_sent(&mut self) {
         self.posts.drain(..std::mem::take(&mut self.in_flight));
     }
 

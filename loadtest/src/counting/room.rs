@@ -53,7 +53,7 @@ impl Room {
 
     /// Counts a delivery to a member who had `earlier` posts. Returns when the post was due, and whether every member has it now. The time
     /// is unknown if a later post has overtaken this one.
-    pub fn on_delivery(&mut self, number: u64, earlier: u64) -> (Option<u64>, bool) {
+    pub(crate) fn on_delivery(&mut self, number: u64, earlier: u64) -> (Option<u64>, bool) {
         let first_number = self.last_number + 1 - self.due_us.len() as u64;
         let position = number.checked_sub(first_number).map(|position| position as usize).filter(|at| *at < self.due_us.len());
         let due_us = position.map(|position| self.due_us[position]);

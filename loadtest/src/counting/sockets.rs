@@ -15,7 +15,7 @@ const EVENTS_MAX: usize = 1024;
 const READ_BYTES: usize = 256 * 1024;
 const TIMER: Token = Token(usize::MAX);
 
-pub struct Sockets {
+pub(crate) struct Sockets {
     connections: Vec<Option<Connection>>,
     timer: Timer,
     poll: Poll,

@@ -25,14 +25,14 @@ fn password_file(id: RunId) -> PathBuf {
 
 impl Deployment {
     /// Saves what a later `cleanup` of a run without an API key needs.
-    pub fn save_password(&self) -> Result<()> {
+    pub(crate) fn save_password(&self) -> Result<()> {
         let path = password_file(self.id);
         let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
         file.and_then(|mut file| file.write_all(self.password.as_bytes())).with_context(|| format!("cannot write {}", path.display()))
     }
 
     /// Describes an earlier run. One that saved a password used sign-up, so the key does not apply to it.
-    pub fn of_earlier_run(id: RunId, api_key: Option<String>, is_cluster: bool) -> Result<Self> {
+    pub(crate) fn of_earlier_run(id: RunId, api_key: Option<String>, is_cluster: bool) -> Result<Self> {
         let path = password_file(id);
         let missing = || format!("cannot read {}; if the run used an API key, pass --api-key-file", path.display());
         let (password, api_key) = match hubbub_credentials::read_text(&path) {

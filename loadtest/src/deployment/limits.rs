@@ -26,7 +26,7 @@ fn per_minute(scenario: &Scenario, persona: &Persona, kinds: &[ActionKind]) -> f
 }
 
 /// Measures the rate limit per user with an account of its own, and returns a warning if the scenario exceeds it.
-pub async fn check_user_rate(deployment: &Deployment, scenario: &Scenario, target: Target) -> Result<Option<String>> {
+pub(crate) async fn check_user_rate(deployment: &Deployment, scenario: &Scenario, target: Target) -> Result<Option<String>> {
     // Searches have a separate budget of the same size.
     let of_persona =
         |it| per_minute(scenario, it, &[Post, Edit, React, Typing, Thread, Upload, View]).max(per_minute(scenario, it, &[Search]));
@@ -78,7 +78,7 @@ async fn retry_delay_ms(socket: &mut Socket, room: RoomId) -> Result<u32> {
 }
 
 /// Returns a warning for each setting whose default is too low. `machines` generate the load; `None` means many loopback addresses.
-pub fn above_defaults(scenario: &Scenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
+pub(crate) fn above_defaults(scenario: &Scenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
     let users = scenario.population.users;
     let accounts = scenario.population.accounts();
     let users_per_share = f64::from(users) / scenario.persona.values().map(|it| it.share).sum::<f64>();

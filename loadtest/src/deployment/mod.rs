@@ -85,7 +85,7 @@ impl Deployment {
     }
 
     /// Makes the ID cover this many accounts and rooms.
-    pub fn extend_to(&mut self, accounts: u32, rooms: u32) {
+    pub(crate) fn extend_to(&mut self, accounts: u32, rooms: u32) {
         self.id.accounts = self.id.accounts.max(accounts + 1);
         self.id.rooms = self.id.rooms.max(rooms);
     }

@@ -16,7 +16,7 @@ const MEMBERS_PER_REQUEST: usize = 200;
 pub struct ServerApi(Api);
 
 impl ServerApi {
-    pub const SCOPES: &str = "users,tokens,rooms,messages,privacy";
+    pub(crate) const SCOPES: &str = "users,tokens,rooms,messages,privacy";
 
     pub fn new(target: Target, key: &str) -> Self {
         Self(Api::signed_in(target, key))
@@ -85,7 +85,7 @@ impl ServerApi {
     }
 
     /// Admits the holders of a viewer token, and returns one that lasts a day.
-    pub async fn open_to_viewers(&self, room: RoomId) -> Result<String> {
+    pub(crate) async fn open_to_viewers(&self, room: RoomId) -> Result<String> {
         self.call(Method::PUT, &format!("rooms/{room}/access"), Some(json!({ "viewers": "token" }))).await?;
         let mut token = self.call(Method::POST, &format!("rooms/{room}/viewer-tokens"), Some(json!({ "seconds": 86_400 }))).await?;
         Ok(serde_json::from_value(token["token"].take())?)
@@ -110,11 +110,11 @@ impl ServerApi {
     }
 
     /// Returns each room with its current head.
-    pub async fn with_heads(&self, rooms: &[RoomId]) -> Result<Vec<(RoomId, u64)>> {
+    pub(crate) async fn with_heads(&self, rooms: &[RoomId]) -> Result<Vec<(RoomId, u64)>> {
         stream::iter(rooms).map(|id| self.with_head(*id)).buffered(CONCURRENT_REQUESTS).try_collect().await
     }
 
-    pub async fn with_head(&self, id: RoomId) -> Result<(RoomId, u64)> {
+    pub(crate) async fn with_head(&self, id: RoomId) -> Result<(RoomId, u64)> {
         let room = self.call(Method::GET, &format!("rooms/{id}"), None).await?;
         Ok((id, room["head"].as_u64().context("the response has no `head`")?))
     }

@@ -43,7 +43,7 @@ impl Nginx {
     }
 
     /// Reloads nginx with these upstream nodes. Its old workers keep their WebSockets.
-    pub fn set_nodes(&self, nodes: &[SocketAddr]) -> Result<()> {
+    pub(crate) fn set_nodes(&self, nodes: &[SocketAddr]) -> Result<()> {
         fs::write(self.folder.join(FILE), configuration(&self.folder, self.address, self.plain, nodes)?)?;
         Ok(process::signal(self.server.pid(), Signal::HUP)?)
     }

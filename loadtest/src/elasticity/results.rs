@@ -14,7 +14,7 @@ impl Results {
     }
 
     /// A value that is not a number exceeds any limit.
-    pub fn add_with_limit(&mut self, name: &str, value: f64, unit: &'static str, detail: &str, max: f64) {
+    pub(crate) fn add_with_limit(&mut self, name: &str, value: f64, unit: &'static str, detail: &str, max: f64) {
         if value.is_nan() || value > max {
             self.exceeded.push(format!("{name}: {value:.2} {unit}, over the limit of {max:.2}"));
         }

@@ -117,7 +117,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Waits until the workers have reported `count` more seconds, and returns the last of them.
-    pub async fn wait_seconds(&self, count: u64) -> Result<Moment> {
+    pub(crate) async fn wait_seconds(&self, count: u64) -> Result<Moment> {
         let until_s = self.last_second.borrow().at_s + count as f64;
         let mut seconds = self.last_second.subscribe();
         let moment = seconds.wait_for(|moment| moment.at_s >= until_s).await?.clone();
@@ -125,7 +125,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Ends the current interval and starts the next.
-    pub async fn take_interval(&self) -> Result<Interval> {
+    pub(crate) async fn take_interval(&self) -> Result<Interval> {
         let tally = self.tally.lock().take();
         let mut total = *self.exited.lock();
         for admin in self.admin_addresses().await? {
@@ -144,7 +144,7 @@ impl<'a> Trial<'a> {
     }
 
     /// Runs `stop`, which must end the process of `node`, and keeps that process's counters.
-    pub async fn stop_node(&self, node: &MonitoredNode, stop: impl Future<Output = Result<()>>) -> Result<()> {
+    pub(crate) async fn stop_node(&self, node: &MonitoredNode, stop: impl Future<Output = Result<()>>) -> Result<()> {
         let admin = node.process().await?.admin_address();
         let mut last = self.counters(admin).await?;
         let poll = async {

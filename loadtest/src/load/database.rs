@@ -24,7 +24,7 @@ pub fn keys() -> Vec<Key<'static>> {
 }
 
 /// Measures one room under light load and at saturation.
-pub async fn one_room(node: &Process, options: &Options) -> Result<Vec<Measurement>, Error> {
+pub(crate) async fn one_room(node: &Process, options: &Options) -> Result<Vec<Measurement>, Error> {
     let (bare, users) = set_up(node, options).await?;
     let room = create_groups(node, &users, &[vec![0, 1, 2, 3]]).await?;
     // One user posts, because simultaneous posts would wait for each other.

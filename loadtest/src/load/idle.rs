@@ -77,7 +77,7 @@ fn assign_rooms(users: usize, each: usize) -> Vec<Vec<usize>> {
 }
 
 /// Waits until no session or room is active and, if `connections` is given, until the node has that many.
-pub async fn wait_until_passive(node: &Process, connections: Option<usize>) -> Result<(), Error> {
+pub(crate) async fn wait_until_passive(node: &Process, connections: Option<usize>) -> Result<(), Error> {
     let bar = progress("waiting for actors to unload", IDLE_TIMEOUT.as_secs() as usize);
     let started = Instant::now();
     loop {

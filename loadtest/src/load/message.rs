@@ -23,7 +23,7 @@ use crate::measure::Latencies;
 use crate::peers::Server;
 use crate::process::{Process, free_address};
 
-pub const PAIRS: usize = 50;
+pub(crate) const PAIRS: usize = 50;
 /// Posts in flight per pair while the capacity is measured.
 const IN_FLIGHT: usize = 8;
 const TARGET_LOAD: f64 = 0.3;
@@ -59,7 +59,7 @@ impl Echo {
 }
 
 /// The senders and readers of one system under test: the node or the echo server.
-pub struct LatencyLoad(Clients);
+pub(crate) struct LatencyLoad(Clients);
 
 /// `folder` must be on the disk that the node writes to.
 pub async fn measure(node: &Process, echo: &Echo, folder: &Path, seconds: u64) -> Result<Vec<Measurement>, Error> {
@@ -91,7 +91,7 @@ pub async fn measure(node: &Process, echo: &Echo, folder: &Path, seconds: u64) -
 }
 
 /// Alternates between the two loads, so that other activity on the machine affects both.
-pub fn measure_alternately(
+pub(crate) fn measure_alternately(
     node_load: &mut LatencyLoad,
     echo_load: &mut LatencyLoad,
     per_second: f64,
@@ -140,20 +140,20 @@ async fn wait_until_idle(cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result
     bail!("the nodes did not become idle within {} s", (IDLE_SAMPLE_INTERVAL * IDLE_SAMPLES_MAX).as_secs())
 }
 
-pub fn format_percentiles(latencies: &Latencies) -> String {
+pub(crate) fn format_percentiles(latencies: &Latencies) -> String {
     let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|quantile| latencies.ms(quantile));
     format!("p50 {p50:.2} p99 {p99:.2} p99.9 {p999:.2} ms")
 }
 
 /// `targets` are the senders' node and the recipients' node.
-pub async fn connect_pairs(node: &Process, prefix: &str, targets: [Target; 2]) -> Result<LatencyLoad, Error> {
+pub(crate) async fn connect_pairs(node: &Process, prefix: &str, targets: [Target; 2]) -> Result<LatencyLoad, Error> {
     let mut clients = fan_out::connect(node, prefix, (PAIRS, 2), |member| targets[member % 2]).await?;
     clients.ledger.times_authors = false;
     Ok(LatencyLoad(clients))
 }
 
 /// Each sender is the only member of its room.
-pub fn connect_echo(echo: &Echo) -> Result<LatencyLoad, Error> {
+pub(crate) fn connect_echo(echo: &Echo) -> Result<LatencyLoad, Error> {
     let target = Target::new(echo.address);
     let join = move |member, _| Connection::open(target.with_source(0, member), Transport::Node);
     let adapter = Adapter::peer((PAIRS, 1), join, |_| Kind::Event(None), |out, _, text| frame::write_text(out, text.as_bytes()));

@@ -23,7 +23,8 @@ use clap::builder::PossibleValuesParser;
 use posts::Pace;
 use schema::RoomId;
 
-pub use progress::{progress, progress_callback};
+pub use progress::progress;
+pub(crate) use progress::progress_callback;
 pub use report::{Measurement, Report};
 
 use crate::cluster::Database;
@@ -73,7 +74,7 @@ const SINGLE_NODE: [&str; 11] =
     ["posts", "ack", "fan-out", "message", "history", "big-room", "slow-readers", "storm", "jitter", "idle", "idle-20"];
 
 /// Returns all benchmarks: single-node, then cluster, then those that compare a node on a database with the database alone.
-pub fn benchmark_names() -> Vec<&'static str> {
+pub(crate) fn benchmark_names() -> Vec<&'static str> {
     [&SINGLE_NODE[..], &cluster::BENCHMARKS, &["database-room", "database-rooms", "database-copy"]].concat()
 }
 

@@ -29,7 +29,7 @@ pub struct PostResults {
 }
 
 impl PostResults {
-    pub fn measurement(self, label: &str, pace: Pace) -> Measurement {
+    pub(crate) fn measurement(self, label: &str, pace: Pace) -> Measurement {
         let Self { per_second, p50_ms, p99_ms, detail, .. } = self;
         match pace {
             Pace::Closed => {

@@ -9,7 +9,7 @@ pub fn progress(what: &str, count: usize) -> ProgressBar {
 }
 
 /// Returns a callback that shows the number of completed items in a new progress bar.
-pub fn progress_callback(what: &str, count: usize) -> impl Fn(u32) {
+pub(crate) fn progress_callback(what: &str, count: usize) -> impl Fn(u32) {
     let bar = progress(what, count);
     move |done| bar.set_position(done.into())
 }

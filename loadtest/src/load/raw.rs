@@ -144,11 +144,11 @@ pub fn summarize(body: &[u8]) -> FrameSummary {
     }
 }
 
-pub fn write_post(out: &mut BytesMut, id: u32, room: RoomId, after: u64, text: &str) {
+pub(crate) fn write_post(out: &mut BytesMut, id: u32, room: RoomId, after: u64, text: &str) {
     write_request(out, id, room, after, RoomCommand::Post { text: text.to_owned(), reply: None, origin: None });
 }
 
-pub fn write_react(out: &mut BytesMut, id: u32, room: RoomId, after: u64, target: u64, emoji: &str) {
+pub(crate) fn write_react(out: &mut BytesMut, id: u32, room: RoomId, after: u64, target: u64, emoji: &str) {
     write_request(out, id, room, after, RoomCommand::React { target, emoji: emoji.to_owned(), on: true });
 }
 
@@ -158,7 +158,7 @@ fn write_request(out: &mut BytesMut, id: u32, room: RoomId, after: u64, command:
 }
 
 /// Appends a request for a room's last page.
-pub fn write_history(out: &mut BytesMut, id: u32, room: RoomId, limit: u16) {
+pub(crate) fn write_history(out: &mut BytesMut, id: u32, room: RoomId, limit: u16) {
     hubbub::write_history(out, id, room, None, limit);
 }
 

@@ -8,7 +8,7 @@ use crate::report::{self, RunReport, Verdict, headline};
 use crate::run::MonitoredNode;
 use crate::scenario::{Scenario, built_in};
 
-pub async fn storm(node: Process) -> Result<Vec<Measurement>, Error> {
+pub(crate) async fn storm(node: Process) -> Result<Vec<Measurement>, Error> {
     run_scenario("storm", node, headline::storm).await
 }
 

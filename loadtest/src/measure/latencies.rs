@@ -88,7 +88,7 @@ impl Latencies {
     }
 
     /// Counts the samples of at most `us`.
-    pub fn count_up_to(&self, us: u64) -> u64 {
+    pub(crate) fn count_up_to(&self, us: u64) -> u64 {
         self.histogram().count_between(0, us)
     }
 
@@ -97,7 +97,7 @@ impl Latencies {
     }
 
     /// Decodes the `hdr` field of a report.
-    pub fn from_hdr(hdr: &str) -> Option<Self> {
+    pub(crate) fn from_hdr(hdr: &str) -> Option<Self> {
         Self::from_bytes(&STANDARD.decode(hdr).ok()?)
     }
 

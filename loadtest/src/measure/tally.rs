@@ -142,7 +142,7 @@ impl Tally {
     pub fn of(&self, kind: ActionKind) -> &ActionStats {
         &self.timed[kind as usize]
     }
-    pub fn of_mut(&mut self, kind: ActionKind) -> &mut ActionStats {
+    pub(crate) fn of_mut(&mut self, kind: ActionKind) -> &mut ActionStats {
         &mut self.timed[kind as usize]
     }
 
@@ -185,7 +185,7 @@ impl Tally {
     }
 
     /// Marks all completed actions as late, which excludes them from rates.
-    pub fn into_late(mut self) -> Self {
+    pub(crate) fn into_late(mut self) -> Self {
         self.timed.iter_mut().for_each(|stats| stats.late = stats.done);
         self
     }
@@ -200,7 +200,7 @@ impl Tally {
         self.actions_over(|_| seconds)
     }
 
-    pub fn actions_over(&self, seconds: impl Fn(ActionKind) -> f64) -> Vec<Action> {
+    pub(crate) fn actions_over(&self, seconds: impl Fn(ActionKind) -> f64) -> Vec<Action> {
         let seconds = |name: &str| seconds(ActionKind::of(name).unwrap_or(ActionKind::Deliver));
         let actions = self.named().filter(|(_, stats)| !stats.is_empty()).map(|(name, stats)| Action {
             name: name.to_owned(),

@@ -94,7 +94,7 @@ fn handle_signals() -> Result<impl Future<Output = &'static str>> {
 }
 
 /// Pins this process to the last core and returns the first, for the servers. With one core it pins nothing.
-pub fn pin_generator() -> Result<Option<usize>> {
+pub(crate) fn pin_generator() -> Result<Option<usize>> {
     let [server_core, .., generator_core] = process::allowed_cpus()?[..] else { return Ok(None) };
     process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
     Ok(Some(server_core))

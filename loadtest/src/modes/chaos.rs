@@ -21,7 +21,7 @@ const DEFAULT_CLUSTER_NODES: u32 = 3;
 const DATABASE_NODES_TO_KILL_ONE: usize = 3;
 const PAUSE_INSTEAD_OF_KILL: Span = Span::from_us(2_000_000);
 
-pub async fn chaos(options: &Options) -> Result<u8> {
+pub(crate) async fn chaos(options: &Options) -> Result<u8> {
     let scenario = scenario(options)?;
     // The harness may only kill nodes that it started.
     let mut node = node::Options { start: true, ..options.node.clone() };

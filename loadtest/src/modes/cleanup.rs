@@ -17,7 +17,7 @@ pub struct Options {
     cluster: bool,
 }
 
-pub async fn cleanup(Options { run, connection, cluster }: &Options) -> Result<u8> {
+pub(crate) async fn cleanup(Options { run, connection, cluster }: &Options) -> Result<u8> {
     let deployment = Deployment::of_earlier_run(*run, connection.api_key()?, *cluster)?;
     let targets = if deployment.is_cluster { connection.reachable_targets().await? } else { connection.targets().await? };
     deployment.clean_up(&targets).await?;

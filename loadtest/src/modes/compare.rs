@@ -24,7 +24,7 @@ pub struct Options {
     html: Option<PathBuf>,
 }
 
-pub fn compare_reports(options: &Options) -> Result<u8> {
+pub(crate) fn compare_reports(options: &Options) -> Result<u8> {
     let (first, second) = match options.with.as_slice() {
         [] => {
             ensure!(options.runs.len() == 2, "expected two reports, or two sets: A1 A2 --with B1 B2");

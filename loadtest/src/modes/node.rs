@@ -105,7 +105,7 @@ impl Connection {
     }
 
     /// Fails only if no node accepts connections.
-    pub async fn reachable_targets(&self) -> Result<Vec<Target>> {
+    pub(crate) async fn reachable_targets(&self) -> Result<Vec<Target>> {
         let mut reachable = Vec::new();
         for address in &self.node {
             let single = Self { node: vec![address.clone()], ..self.clone() };
@@ -272,7 +272,7 @@ impl TargetNodes {
     }
 
     /// Appends the end of the first node's log to `error`, if the harness started that node.
-    pub async fn with_log_tail(&self, error: anyhow::Error) -> anyhow::Error {
+    pub(crate) async fn with_log_tail(&self, error: anyhow::Error) -> anyhow::Error {
         match (self.nodes.first(), &self.folder) {
             (Some(node), Some(_)) => match node.log_tail().await {
                 log if log.trim().is_empty() => error,

@@ -75,7 +75,7 @@ fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
     temporary.persist(file).map(drop).or_else(|_| fs::write(file, bytes))
 }
 
-pub fn check_writable(file: &Path) -> Result<()> {
+pub(crate) fn check_writable(file: &Path) -> Result<()> {
     let is_new = !file.exists();
     OpenOptions::new().append(true).create(true).open(file).with_context(|| format!("cannot write {}", file.display()))?;
     if is_new {

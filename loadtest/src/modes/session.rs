@@ -83,7 +83,7 @@ impl Session {
         Ok(())
     }
 
-    pub fn print_cleanup_command(&self) {
+    pub(crate) fn print_cleanup_command(&self) {
         if !self.targets.running.is_empty() {
             eprintln!("if this run is killed, remove its data with `hubbub-bench cleanup {}`", self.deployment.id);
         }

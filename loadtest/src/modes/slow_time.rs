@@ -21,7 +21,7 @@ const WITHOUT_CQL: &str = "omit --cql, so that the harness starts its own store"
 /// Other servers may read the clock without libc, as Go and Java can.
 const SLOWED_PEERS: [&str; 2] = ["another-hubbub", "floor"];
 
-pub fn parse_factor(text: &str) -> Result<u32, &'static str> {
+pub(crate) fn parse_factor(text: &str) -> Result<u32, &'static str> {
     text.parse().ok().filter(|factor| (1..=100).contains(factor)).ok_or("use a whole number from 1 to 100")
 }
 

@@ -20,7 +20,7 @@ use crate::scenario::{Scenario, USERS_MAX};
 use crate::slow_time::Measurement;
 
 /// The pause between steps. It is also how far a cluster's reads may lag, so the next step reads the rooms' final heads.
-pub const RECOVERY: Duration = Duration::from_secs(4);
+pub(crate) const RECOVERY: Duration = Duration::from_secs(4);
 const CONNECT_STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy)]
@@ -83,7 +83,7 @@ pub async fn find(
     session.close(code).await
 }
 
-pub fn create_cgroups(quota: CpuQuota, nodes: u32) -> Result<CpuCgroups> {
+pub(crate) fn create_cgroups(quota: CpuQuota, nodes: u32) -> Result<CpuCgroups> {
     CpuCgroups::create(quota, nodes).context("--node-cpu requires Linux and permission to create cgroups, usually as root")
 }
 
@@ -231,7 +231,7 @@ impl Trial {
     }
 
     /// Whether a guarantee was broken. Late deliveries and failed REST actions only show overload.
-    pub fn has_violation(&self) -> bool {
+    pub(crate) fn has_violation(&self) -> bool {
         self.report.as_ref().is_some_and(|run| {
             let Integrity { lost, duplicated, reordered, unauthorised, wrong, .. } = run.integrity;
             let actions = run.phases.iter().flat_map(|phase| &phase.actions);

@@ -31,13 +31,13 @@ pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     Ok(RunningServer { server, adapter: adapter(address, setup.layout.shape()) })
 }
 
-pub fn launch_with_hubbub_payload(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+pub(crate) fn launch_with_hubbub_payload(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let RunningServer { server, adapter } = launch(setup)?;
     Ok(RunningServer { server, adapter: Adapter { post: write_event, ..adapter } })
 }
 
 /// The client of any server with this protocol.
-pub fn adapter(address: SocketAddr, shape: (usize, usize)) -> Adapter {
+pub(crate) fn adapter(address: SocketAddr, shape: (usize, usize)) -> Adapter {
     let join = move |_, room| {
         let mut connection = Connection::open(Target::new(address), Transport::WebSocket(format!("/?room={room}")))?;
         connection.receive("the subscription confirmation")?;

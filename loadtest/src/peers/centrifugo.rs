@@ -43,7 +43,7 @@ pub(super) fn launch_with_redis(setup: &Setup<'_>) -> Result<RunningServer, Erro
     Ok(RunningServer { server: server.with_companion(redis), adapter })
 }
 
-pub fn start_server(program: &Path, configuration: &str, folder: &Path, cpus: &[usize]) -> Result<(Server, SocketAddr), Error> {
+pub(crate) fn start_server(program: &Path, configuration: &str, folder: &Path, cpus: &[usize]) -> Result<(Server, SocketAddr), Error> {
     let address = free_address()?;
     let file = folder.join("centrifugo.toml");
     std::fs::write(&file, configuration.replace("PORT", &address.port().to_string()))?;

@@ -40,7 +40,7 @@ pub struct Cost {
 }
 
 impl Cost {
-    pub fn cpu_us_per_operation(&self) -> f64 {
+    pub(crate) fn cpu_us_per_operation(&self) -> f64 {
         self.cpu_us as f64 / self.operations.max(1) as f64
     }
 

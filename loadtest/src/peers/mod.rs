@@ -144,7 +144,7 @@ struct RunningServer {
 
 impl Options {
     /// Runs the given workloads against every peer; `server` is the node's binary.
-    pub fn run_workloads(&self, server: &Path, processors: usize, workloads: &[Workload]) -> Result<Results, Error> {
+    pub(crate) fn run_workloads(&self, server: &Path, processors: usize, workloads: &[Workload]) -> Result<Results, Error> {
         self.validate()?;
         let report = Report { missing: self.missing.clone(), ..Report::new(processors) };
         let mut results = Results { report, nodes: self.nodes(), load: self.load(), open_loop: Vec::new(), connect: Vec::new() };
@@ -261,12 +261,12 @@ impl Options {
     }
 
     /// Returns options for the same peers with the given posts in flight, number of rounds and round duration.
-    pub fn with_rounds(&self, in_flight: usize, rounds: usize, round_seconds: f64) -> Self {
+    pub(crate) fn with_rounds(&self, in_flight: usize, rounds: usize, round_seconds: f64) -> Self {
         Self { under_way: vec![in_flight], turns: rounds, turn_seconds: round_seconds, ..self.clone() }
     }
 
     /// Returns the first row whose ratio exceeds `--ratio-max`.
-    pub fn first_row_over_limit<'a>(&self, report: &'a Report) -> Option<&'a Row> {
+    pub(crate) fn first_row_over_limit<'a>(&self, report: &'a Report) -> Option<&'a Row> {
         report.rows.iter().find(|row| self.ratio_max.is_some_and(|max| row.ratio > max))
     }
 }

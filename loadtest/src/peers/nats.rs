@@ -29,7 +29,7 @@ pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     })
 }
 
-pub fn launch_jetstream(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+pub(crate) fn launch_jetstream(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let (server, address) = start(setup, &format!("{CONFIGURATION}{JETSTREAM}"))?;
     create_streams(address, setup.layout.rooms)?;
     let members = setup.layout.members;

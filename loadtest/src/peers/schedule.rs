@@ -6,7 +6,7 @@ use crate::counting::Arrival;
 use crate::plan::Random;
 
 /// The same arguments give the same schedule.
-pub fn poisson(seed: u64, rooms: usize, posts_per_second: f64, posts: usize) -> Vec<Arrival> {
+pub(crate) fn poisson(seed: u64, rooms: usize, posts_per_second: f64, posts: usize) -> Vec<Arrival> {
     let mut random = Random::of(seed, 0);
     let mut order: Vec<usize> = (0..rooms).collect();
     random.shuffle(&mut order);

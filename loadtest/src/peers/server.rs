@@ -65,7 +65,7 @@ impl Server {
         Ok(())
     }
 
-    pub fn with_companion(mut self, companion: Self) -> Self {
+    pub(crate) fn with_companion(mut self, companion: Self) -> Self {
         if let Self::Peer { companions, .. } = &mut self {
             companions.push(companion);
         }
@@ -78,7 +78,7 @@ impl Server {
     }
 
     /// The process ids without a store process, companions and descendants.
-    pub fn own_pids(&self) -> Vec<u32> {
+    pub(crate) fn own_pids(&self) -> Vec<u32> {
         match self {
             Self::Hubbub(node) => vec![node.pid()],
             Self::HubbubCluster { cluster, .. } => cluster.nodes().iter().map(MonitoredNode::pid).collect(),
@@ -141,7 +141,7 @@ fn with_descendants(mut tree: Vec<u32>) -> Result<Vec<Usage>, Error> {
 }
 
 /// Kills every process that the harness has started, for when it exits without dropping its servers.
-pub fn kill_all() -> Result<(), Error> {
+pub(crate) fn kill_all() -> Result<(), Error> {
     let own = std::process::id();
     for descendant in with_descendants(vec![own])?.iter().filter(|process| process.pid != own) {
         process::signal(descendant.pid, Signal::KILL).ok();

@@ -69,12 +69,12 @@ fn parse_schedstat(line: &str) -> Option<ThreadCounters> {
 }
 
 /// Resident memory of the server's processes, without mapped files and the kernel's socket buffers.
-pub fn resident_bytes(server: &Server) -> Result<u64, Error> {
+pub(crate) fn resident_bytes(server: &Server) -> Result<u64, Error> {
     Ok(server.pids()?.into_iter().map(process_resident_bytes).sum())
 }
 
 /// Like [`resident_bytes`], for one process. It is 0 if the process has exited.
-pub fn process_resident_bytes(pid: u32) -> u64 {
+pub(crate) fn process_resident_bytes(pid: u32) -> u64 {
     fs::read_to_string(format!("/proc/{pid}/status")).map_or(0, |status| parse_resident_bytes(&status))
 }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::{MEMBERS, ROOMS};
 
 /// Connections in one batch of the `connect` workload.
-pub const BATCH_CONNECTIONS: usize = 1000;
+pub(crate) const BATCH_CONNECTIONS: usize = 1000;
 /// With the warm-up batch, both servers' connections fit in 20,000 open files.
 const BATCHES_MAX: usize = 8;
 

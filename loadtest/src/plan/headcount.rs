@@ -38,7 +38,7 @@ impl Headcount {
         self.0.last().map_or(0, |ramp| ramp.to)
     }
 
-    pub fn is_constant(&self) -> bool {
+    pub(crate) fn is_constant(&self) -> bool {
         let first = self.at(0);
         self.0.iter().all(|ramp| ramp.from == first && ramp.to == first)
     }

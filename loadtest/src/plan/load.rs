@@ -15,7 +15,7 @@ struct Segment {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct LoadCurve(Vec<Segment>);
+pub(crate) struct LoadCurve(Vec<Segment>);
 
 impl LoadCurve {
     pub fn of(phases: &[Phase]) -> Self {

@@ -18,7 +18,7 @@ use load::LoadCurve;
 pub(crate) use random::Weights;
 
 /// Returns the scheduled actions per second at `at_s`, summed over all users.
-pub fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {
+pub(crate) fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {
     let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();
     let weighted_rate: f64 = scenario.persona.values().map(|persona| persona.share * persona.per_minute / 60.0).sum();
     LoadCurve::of(&scenario.phase).load_at(at_s * 1e6) * weighted_rate / total_share.max(f64::MIN_POSITIVE)
@@ -106,7 +106,7 @@ impl Plan {
         plan
     }
 
-    pub fn population(&self) -> &Population {
+    pub(crate) fn population(&self) -> &Population {
         &self.population
     }
 
@@ -120,7 +120,7 @@ impl Plan {
     }
 
     /// The room on a user's screen before their first action, as an index into their rooms. It is chosen like the room of an action.
-    pub fn first_shown_room(&self, user: u32) -> Option<usize> {
+    pub(crate) fn first_shown_room(&self, user: u32) -> Option<usize> {
         self.population.choose_room(user, &mut Random::of(self.scenario.seed, u64::from(user) + (2 << 32)))
     }
 

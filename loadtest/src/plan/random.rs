@@ -31,11 +31,11 @@ impl Random {
     }
 
     /// Returns an exponentially distributed value with mean 1.
-    pub fn exponential(&mut self) -> f64 {
+    pub(crate) fn exponential(&mut self) -> f64 {
         -(1.0 - self.unit()).ln()
     }
 
-    pub fn shuffle<T>(&mut self, items: &mut [T]) {
+    pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.between(0, last as u32) as usize);
         }
@@ -44,7 +44,7 @@ impl Random {
 
 /// Cumulative weights for choosing a random index.
 #[derive(Clone, Debug, Default)]
-pub struct Weights(Vec<f64>);
+pub(crate) struct Weights(Vec<f64>);
 
 impl Weights {
     pub fn of(weights: impl IntoIterator<Item = f64>) -> Self {

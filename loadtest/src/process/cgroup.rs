@@ -47,7 +47,7 @@ impl CpuQuota {
     }
 
     /// The number of cores of the smallest machine that could provide this quota.
-    pub fn whole_cores(self) -> u64 {
+    pub(crate) fn whole_cores(self) -> u64 {
         self.quota_us.div_ceil(self.period_us)
     }
 }
@@ -121,7 +121,7 @@ impl CpuCgroups {
     }
 
     /// Moves a process into the cgroup with this index.
-    pub fn attach_at(&self, index: usize, pid: u32) -> Result<()> {
+    pub(crate) fn attach_at(&self, index: usize, pid: u32) -> Result<()> {
         write(&self.directories[index], "cgroup.procs", &pid.to_string())
     }
 

@@ -31,7 +31,8 @@ pub(crate) use cgroup::{CpuCgroups, CpuQuota};
 pub(crate) use overrides::{ConfigOverride, describe_keys, parse_override, with_overrides};
 pub use ports::free_address;
 pub(crate) use system::MachineTicks;
-pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
+pub(crate) use system::private_bytes;
+pub use system::{Paused, cpu_us, is_alive, signal};
 pub(crate) use thread::{on_own_thread, pin_to_last_core, processors, runtime};
 
 /// Also limits a shutdown. A start may replay a journal, and a store's first write after a kill takes up to 12 s.
@@ -82,7 +83,7 @@ pub fn quiet_keys() -> Vec<Key<'static>> {
 }
 
 /// Like [`quiet_keys`], with queues large enough for a reader that is slower than the node, and without heartbeats during a run.
-pub fn benchmark_keys() -> Vec<Key<'static>> {
+pub(crate) fn benchmark_keys() -> Vec<Key<'static>> {
     let mut keys = quiet_keys();
     keys.push(("limits", "heartbeat_ms", "600000".to_owned()));
     keys.push(("limits", "outbox_frames_max", "1000000".to_owned()));
@@ -95,7 +96,7 @@ pub fn benchmark_keys() -> Vec<Key<'static>> {
 static OWN_PROCESS_GROUP: AtomicBool = AtomicBool::new(false);
 
 /// Keeps Ctrl-C at the terminal from reaching nodes that are started afterwards. The harness must then stop them itself.
-pub fn shield_from_interrupts() {
+pub(crate) fn shield_from_interrupts() {
     OWN_PROCESS_GROUP.store(true, Ordering::Relaxed);
 }
 
@@ -277,7 +278,7 @@ impl Process {
         cpu_us(self.pid())
     }
 
-    pub fn private_bytes(&self) -> Result<u64, Error> {
+    pub(crate) fn private_bytes(&self) -> Result<u64, Error> {
         private_bytes(self.pid())
     }
 }
@@ -337,7 +338,7 @@ pub fn spawn_on(mut command: Command, cpus: Option<Vec<usize>>) -> io::Result<Ch
 }
 
 /// Returns a command that runs `binary` through `prefix`, if that is not empty.
-pub fn prefixed_command(prefix: &[String], binary: &Path) -> Command {
+pub(crate) fn prefixed_command(prefix: &[String], binary: &Path) -> Command {
     match prefix {
         [] => Command::new(binary),
         [first, rest @ ..] => {
@@ -349,7 +350,7 @@ pub fn prefixed_command(prefix: &[String], binary: &Path) -> Command {
 }
 
 /// See [`shield_from_interrupts`].
-pub fn set_process_group(command: &mut Command) {
+pub(crate) fn set_process_group(command: &mut Command) {
     if OWN_PROCESS_GROUP.load(Ordering::Relaxed) {
         command.process_group(0);
     }

@@ -55,7 +55,7 @@ pub fn cpu_us(pid: u32) -> Result<u64, Error> {
 
 /// Returns a process's private memory in bytes. Socket buffers belong to the kernel and are not included.
 /// Systems other than Linux report resident memory instead.
-pub fn private_bytes(pid: u32) -> Result<u64, Error> {
+pub(crate) fn private_bytes(pid: u32) -> Result<u64, Error> {
     if !cfg!(target_os = "linux") {
         return ps_column(pid, "rss", |kilobytes| Some(kilobytes.parse::<u64>().ok()? * 1024));
     }
@@ -81,7 +81,7 @@ impl MachineTicks {
         Self { busy: total - ticks.iter().skip(3).take(2).sum::<u64>(), total }
     }
 
-    pub fn percent_since(&self, before: &Self) -> f64 {
+    pub(crate) fn percent_since(&self, before: &Self) -> f64 {
         self.busy.saturating_sub(before.busy) as f64 * 100.0 / self.total.saturating_sub(before.total).max(1) as f64
     }
 }

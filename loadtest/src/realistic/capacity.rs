@@ -5,15 +5,15 @@ use serde::Serialize;
 use super::report::Trial;
 use crate::report::search::{self, Step, bounds};
 
-pub const P99_MS_MAX: f64 = 50.0;
+pub(crate) const P99_MS_MAX: f64 = 50.0;
 /// Webhooks and pushes that arrive later than this after the load were not keeping up with it.
-pub const CATCH_UP_S_MAX: f64 = 2.0;
+pub(crate) const CATCH_UP_S_MAX: f64 = 2.0;
 /// The server CPU use that a larger trial aims for while none has failed.
 const TARGET_CPU_PERCENT: f64 = 85.0;
 const SATURATED_CPU_PERCENT: f64 = 90.0;
 const GROWTH_MIN: f64 = 1.15;
 /// Numbers of users are multiples of this, so that all room sizes keep their proportions.
-pub const USERS_STEP: u32 = 200;
+pub(crate) const USERS_STEP: u32 = 200;
 
 /// Why no larger number of users passed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -64,12 +64,12 @@ impl Step for Trial {
 }
 
 /// The number of users to try after a trial that passed.
-pub fn users_after(trial: &Trial) -> f64 {
+pub(crate) fn users_after(trial: &Trial) -> f64 {
     f64::from(trial.users) * (TARGET_CPU_PERCENT / trial.server_cpu_percent.max(1.0)).max(GROWTH_MIN)
 }
 
 /// The size of the next trial, or `None` if the search has ended.
-pub fn next_users(first_users: f64, trials: &[Trial], users_max: u32) -> Option<u32> {
+pub(crate) fn next_users(first_users: f64, trials: &[Trial], users_max: u32) -> Option<u32> {
     search::next_users(trials, USERS_STEP, users_max, |passed| passed.map_or(first_users, users_after))
 }
 

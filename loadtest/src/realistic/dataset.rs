@@ -45,7 +45,7 @@ impl Dataset {
     }
 
     /// Creates the data on a running node, which clients reach at `target`.
-    pub async fn create_on(node: &Process, target: Target, workload: Workload, progress: &Progress) -> Result<Self> {
+    pub(crate) async fn create_on(node: &Process, target: Target, workload: Workload, progress: &Progress) -> Result<Self> {
         progress.stage("creating accounts");
         let online = provision(node, "online-", workload.scenario.population.users, &|_| {}).await?;
         let offline = provision(node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;

@@ -33,7 +33,7 @@ const RECEIVER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Job queues poll once a second, so an idle one lags by about that much.
 const JOB_LAG_S_MAX: f64 = 2.0;
 
-pub struct Features<'a> {
+pub(crate) struct Features<'a> {
     pub enabled: &'a [Feature],
     pub dataset: &'a Dataset,
     pub nodes: Vec<&'a Process>,

@@ -21,7 +21,8 @@ use serde::Serialize;
 pub use capacity::Limit;
 pub use report::{Report, Trial};
 pub(crate) use server::enable_tls;
-pub use statements::{ClusterOptions, StatementReport, Statements, count_statements};
+pub use statements::Statements;
+pub(crate) use statements::{ClusterOptions, StatementReport, count_statements};
 pub use variant::{Evidence, Feature};
 pub(crate) use workload::scenario;
 

@@ -42,16 +42,16 @@ impl Receiver {
         Ok(Self { address, received, _task: task })
     }
 
-    pub fn webhook_url(&self) -> String {
+    pub(crate) fn webhook_url(&self) -> String {
         format!("http://{}/webhook", self.address)
     }
 
-    pub fn push_url(&self, user: &str) -> String {
+    pub(crate) fn push_url(&self, user: &str) -> String {
         format!("http://{}/push/{user}", self.address)
     }
 
     /// Pushes to this address are accepted, but not counted.
-    pub fn uncounted_push_url(&self, user: &str) -> String {
+    pub(crate) fn uncounted_push_url(&self, user: &str) -> String {
         format!("http://{}{UNCOUNTED_PATH}{user}", self.address)
     }
 

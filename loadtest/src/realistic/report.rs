@@ -62,7 +62,7 @@ pub struct Trial {
 
 impl Report {
     /// The highest number of socket writes per delivered message in any trial.
-    pub fn writes_per_delivery_max(&self) -> f64 {
+    pub(crate) fn writes_per_delivery_max(&self) -> f64 {
         self.costs.iter().chain(&self.capacity).map(|trial| trial.writes_per_delivery).fold(0.0, f64::max)
     }
 

@@ -12,7 +12,7 @@ use crate::client::{Api, Error, Trust};
 use crate::process::{self, Key, Process};
 
 /// The settings of every trial: raised rate limits, and outbound requests to the local receiver only.
-pub fn base_keys() -> Vec<Key<'static>> {
+pub(crate) fn base_keys() -> Vec<Key<'static>> {
     let mut keys = process::quiet_keys();
     keys.push(("limits", "tls_accepts_per_core_per_second_max", "100000".to_owned()));
     keys.push(("outbound", "allow", "[\"127.0.0.1/32\"]".to_owned()));
@@ -27,7 +27,7 @@ pub async fn start(options: &Options, folder: &Path, mut keys: Vec<Key<'static>>
 }
 
 /// Writes a self-signed ECDSA certificate to `folder` and adds it to `keys`.
-pub fn enable_tls(folder: &Path, keys: &mut Vec<Key<'static>>) -> Result<Trust> {
+pub(crate) fn enable_tls(folder: &Path, keys: &mut Vec<Key<'static>>) -> Result<Trust> {
     const NAME: &str = "localhost";
     let (certificate, key) = process::write_certificate(folder, NAME)?;
     keys.push(("listen", "tls_cert", format!("{:?}", certificate.display().to_string())));

@@ -29,7 +29,7 @@ const SETTLE: Duration = Duration::from_secs(8);
 const IDLE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
-pub struct ClusterOptions {
+pub(crate) struct ClusterOptions {
     pub server: PathBuf,
     pub nodes: usize,
     pub contact_points: Vec<String>,
@@ -49,7 +49,7 @@ pub struct Statements {
 }
 
 #[derive(Debug, Serialize)]
-pub struct StatementReport {
+pub(crate) struct StatementReport {
     pub nodes: usize,
     pub features: Vec<Feature>,
     pub users: u32,
@@ -91,7 +91,7 @@ impl Statements {
 }
 
 /// Errors: the cluster could not start, a delivery was wrong, or a feature did not do its work.
-pub async fn count_statements(options: &ClusterOptions) -> Result<StatementReport> {
+pub(crate) async fn count_statements(options: &ClusterOptions) -> Result<StatementReport> {
     process::raise_open_files();
     let workload = Workload::new(options.users, options.duration)?;
     let folder = tempfile::tempdir()?;

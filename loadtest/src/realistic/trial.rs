@@ -112,7 +112,7 @@ async fn measure(
 }
 
 /// The median and the 99th percentile, from the scheduled send time.
-pub fn delivery_latency_ms(report: &RunReport) -> Result<(f64, f64)> {
+pub(crate) fn delivery_latency_ms(report: &RunReport) -> Result<(f64, f64)> {
     let latency = report.action("deliver").and_then(|action| action.from_intended.as_ref());
     let latency = latency.ok_or_else(|| anyhow!("nothing was delivered in the measured phase; increase the users or the duration"))?;
     Ok((latency.p50_us as f64 / 1000.0, latency.p99_us as f64 / 1000.0))

@@ -26,7 +26,7 @@ pub fn check(options: &Options) -> Result<CheckResult> {
     Ok(CheckResult { passed: node.passed && cluster.passed, summary: format!("{}\none node: {}", cluster.summary, node.summary) })
 }
 
-pub fn check_instructions(options: &Options) -> Result<CheckResult> {
+pub(crate) fn check_instructions(options: &Options) -> Result<CheckResult> {
     Ok(judge(&counts::Options::in_bursts(&[Count::Instructions], &WORKLOADS).run(&options.server, options.processors)?))
 }
 

@@ -32,7 +32,7 @@ pub struct Options {
 }
 
 /// A guarantee and the function that checks it.
-pub struct RegressionCheck {
+pub(crate) struct RegressionCheck {
     pub name: &'static str,
     /// The guarantee, as a sentence.
     pub guarantee: &'static str,
@@ -40,7 +40,7 @@ pub struct RegressionCheck {
 }
 
 /// The checks in run order. The last one pins this process to one CPU.
-pub const CHECKS: [RegressionCheck; 6] = [
+pub(crate) const CHECKS: [RegressionCheck; 6] = [
     RegressionCheck {
         name: "counts",
         guarantee: "the work per post and per connection, on a node and in a cluster, and idle wake-ups are within their limits",

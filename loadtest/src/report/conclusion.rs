@@ -3,7 +3,7 @@
 use super::{RunReport, Verdict, judge};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Conclusion {
+pub(crate) enum Conclusion {
     Passed,
     ThresholdMissed,
     /// A latency threshold was missed while the harness itself was too slow.

@@ -10,8 +10,8 @@ use super::table::Table;
 use super::{RunReport, judge, slow_time};
 use crate::measure::Samples;
 
-pub const STORE_MS_MAX: f64 = 50.0;
-pub const USED_PERCENT_MAX: f64 = 80.0;
+pub(crate) const STORE_MS_MAX: f64 = 50.0;
+pub(crate) const USED_PERCENT_MAX: f64 = 80.0;
 const LAG_MS_MAX: f64 = 20.0;
 /// A node that is short of CPU also sees its appends complete late, by a few times its scheduling lag.
 const STORE_LAG_FACTOR: f64 = 4.0;

@@ -9,7 +9,7 @@ fn from_intended<'a>(report: &'a RunReport, action: &str) -> Option<&'a Latency>
 }
 
 /// Returns the time until all connections had resumed, and the extra node CPU time per reconnect.
-pub fn storm(report: &RunReport) -> Vec<HeadlineMetric> {
+pub(crate) fn storm(report: &RunReport) -> Vec<HeadlineMetric> {
     let Some(resume) = from_intended(report, "resume") else { return Vec::new() };
     let resumed = resume.count;
     let detail = format!("{resumed} connections resumed; median {:.2} s", resume.p50_us as f64 / 1e6);
@@ -35,7 +35,7 @@ fn extra_cpu_us(timeline: &[Moment], from_s: f64, to_s: f64) -> Option<f64> {
 }
 
 /// Returns private memory per idle user: the nodes' growth from before the first connection to the end of the first phase.
-pub fn user_memory(report: &RunReport) -> Vec<HeadlineMetric> {
+pub(crate) fn user_memory(report: &RunReport) -> Vec<HeadlineMetric> {
     let before: u64 = report.server.nodes.iter().map(|node| node.memory_bytes_before).sum();
     let idle_until_s = report.phases.first().map_or(0.0, |phase| phase.to_s);
     let Some(idle) = report.timeline.iter().rfind(|moment| moment.at_s <= idle_until_s && !moment.nodes.is_empty()) else {
@@ -72,7 +72,7 @@ pub fn jitter(report: &RunReport) -> Vec<HeadlineMetric> {
 }
 
 /// Returns the longest recovery time for each kind of fault.
-pub fn chaos(report: &RunReport) -> Vec<HeadlineMetric> {
+pub(crate) fn chaos(report: &RunReport) -> Vec<HeadlineMetric> {
     let mut names: Vec<_> = report.faults.iter().map(|fault| fault.name.as_str()).collect();
     names.sort_unstable();
     names.dedup();
@@ -88,7 +88,7 @@ pub fn chaos(report: &RunReport) -> Vec<HeadlineMetric> {
 }
 
 /// Returns memory growth per hour, and the delivery p99 of the run's last tenth divided by that of its second tenth.
-pub fn soak(report: &RunReport) -> Vec<HeadlineMetric> {
+pub(crate) fn soak(report: &RunReport) -> Vec<HeadlineMetric> {
     let timeline = &report.timeline;
     let tenth = timeline.len() / 10;
     if tenth == 0 {

@@ -7,16 +7,16 @@ use crate::scenario::{self, PERSONA_ACTIONS};
 /// The exit code of a run that passed.
 pub const GREEN: u8 = 0;
 /// The exit code of a run that had a violation, could not be completed or has no result.
-pub const RED: u8 = 1;
+pub(crate) const RED: u8 = 1;
 /// The exit code of a run that missed a latency threshold while the harness itself was too slow.
-pub const NOT_CERTIFIED: u8 = 98;
-pub const THRESHOLD_MISSED: u8 = 99;
+pub(crate) const NOT_CERTIFIED: u8 = 98;
+pub(crate) const THRESHOLD_MISSED: u8 = 99;
 
 /// A percentage of one core.
-pub const CPU_PERCENT_MAX: f64 = 80.0;
-pub const LAG_US_MAX: u64 = 5_000;
+pub(crate) const CPU_PERCENT_MAX: f64 = 80.0;
+pub(crate) const LAG_US_MAX: u64 = 5_000;
 
-pub const CERTIFICATION_RULE: &str = "a run is certified when its busiest worker used at most 80 % of a core over the measured phases, and 99 % of actions were sent \
+pub(crate) const CERTIFICATION_RULE: &str = "a run is certified when its busiest worker used at most 80 % of a core over the measured phases, and 99 % of actions were sent \
  within 5 ms of their intended time";
 
 /// The metric that a threshold applies to.
@@ -172,7 +172,7 @@ pub(super) fn describe(Threshold { name, bound, found, .. }: &Threshold) -> Stri
 }
 
 /// Returns why a phase failed, if it did: the thresholds that it missed, its errors, and whether the harness may be the cause.
-pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<String> {
+pub(crate) fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<String> {
     let mut missed = thresholds(limits, &phase.actions, true);
     missed.retain(|threshold| threshold.met == Some(false));
     if missed.is_empty() {
@@ -193,7 +193,7 @@ pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<S
 }
 
 /// For phases of increasing load, returns the index of the last one that passed and the reason why the next one did not.
-pub fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Option<usize>, String) {
+pub(crate) fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Option<usize>, String) {
     let mut last_passed = None;
     for (index, phase) in phases.iter().enumerate().filter(|(_, phase)| phase.measured) {
         if let Some(reason) = failure_reason(phase, limits) {

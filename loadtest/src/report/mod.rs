@@ -2,9 +2,9 @@
 
 pub mod compare;
 mod conclusion;
-pub mod diagnosis;
+pub(crate) mod diagnosis;
 pub(crate) mod file;
-pub mod headline;
+pub(crate) mod headline;
 pub mod html;
 pub mod judge;
 pub mod limit;

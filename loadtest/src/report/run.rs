@@ -351,7 +351,7 @@ impl RunReport {
     }
 
     /// The duration of the measured phases, which `actions` covers.
-    pub fn measured_s(&self) -> f64 {
+    pub(crate) fn measured_s(&self) -> f64 {
         self.phases.iter().filter(|phase| phase.measured).map(Phase::duration_s).sum()
     }
 

@@ -20,7 +20,7 @@ pub fn ms(us: u64) -> String {
 }
 
 /// Formats a number with thousands separators, as in 1,234,567.
-pub fn grouped(value: u64) -> String {
+pub(crate) fn grouped(value: u64) -> String {
     let digits = value.to_string();
     let mut text = String::new();
     for (index, digit) in digits.chars().enumerate() {

@@ -18,7 +18,7 @@ pub fn bounds<T: Step>(steps: &[T]) -> (Option<&T>, Option<&T>) {
 
 /// The size of the next step, or `None` if the search has ended. Sizes are multiples of `unit`, as `users_max` must be.
 /// While no failure bounds the search, `grow` proposes a size from the largest step that passed.
-pub fn next_users<T: Step>(steps: &[T], unit: u32, users_max: u32, grow: impl FnOnce(Option<&T>) -> f64) -> Option<u32> {
+pub(crate) fn next_users<T: Step>(steps: &[T], unit: u32, users_max: u32, grow: impl FnOnce(Option<&T>) -> f64) -> Option<u32> {
     let (passed, failed) = bounds(steps);
     let low = passed.map_or(0, T::users);
     let Some(high) = failed.map(T::users) else {
@@ -34,7 +34,7 @@ pub fn next_users<T: Step>(steps: &[T], unit: u32, users_max: u32, grow: impl Fn
 }
 
 /// Whether a confirmed failure lies just above the largest step that passed.
-pub fn is_precise<T: Step>(steps: &[T], unit: u32) -> bool {
+pub(crate) fn is_precise<T: Step>(steps: &[T], unit: u32) -> bool {
     bounds(steps).1.is_some() && next_users(steps, unit, 0, |_| 0.0).is_none()
 }
 

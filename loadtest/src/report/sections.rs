@@ -66,7 +66,7 @@ pub fn notes(report: &RunReport, out: &mut impl Page) {
     }
 }
 
-pub fn diagnosis(report: &RunReport, out: &mut impl Page) {
+pub(crate) fn diagnosis(report: &RunReport, out: &mut impl Page) {
     let findings = report.diagnosis.findings(report);
     if !findings.is_empty() {
         out.heading("What limits the run");

@@ -16,7 +16,7 @@ pub struct MachineLoad {
 }
 
 impl MachineLoad {
-    pub fn add_second(&mut self, busy_percent: f64) {
+    pub(crate) fn add_second(&mut self, busy_percent: f64) {
         self.seconds += 1;
         self.saturated_seconds += u32::from(busy_percent >= SATURATED_PERCENT);
         self.busy_percent_sum += busy_percent;
@@ -42,7 +42,7 @@ pub fn metrics(factor: u32, real_cores: u32, load: MachineLoad) -> Vec<HeadlineM
 }
 
 /// Whether the figure describes slow time and is no result. The name of a stage may follow its own.
-pub fn is_condition(metric: &HeadlineMetric) -> bool {
+pub(crate) fn is_condition(metric: &HeadlineMetric) -> bool {
     metric.name.starts_with(FACTOR) || metric.name.starts_with(SATURATED)
 }
 
@@ -56,7 +56,7 @@ pub fn factor(metrics: &[HeadlineMetric]) -> u32 {
 }
 
 /// The longest time for which the real machine was saturated in any stage.
-pub fn saturated_s(metrics: &[HeadlineMetric]) -> f64 {
+pub(crate) fn saturated_s(metrics: &[HeadlineMetric]) -> f64 {
     metrics.iter().filter(|metric| metric.name.starts_with(SATURATED)).map(|metric| metric.value).fold(0.0, f64::max)
 }
 

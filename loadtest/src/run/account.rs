@@ -56,7 +56,7 @@ impl Accounts {
     }
 
     /// Returns the number of renewals since the last call.
-    pub fn take_refreshes(&self) -> u64 {
+    pub(crate) fn take_refreshes(&self) -> u64 {
         self.refreshes.take()
     }
 
@@ -95,7 +95,7 @@ impl Accounts {
     }
 
     /// Returns an access token that is valid for at least `min_s` more seconds, renewing it if necessary.
-    pub async fn token_valid_for(&self, account: u32, target: Target, min_s: u64) -> Result<String, Error> {
+    pub(crate) async fn token_valid_for(&self, account: u32, target: Target, min_s: u64) -> Result<String, Error> {
         let Account { user, issued_at, .. } = &self.accounts[self.position(account)];
         let lifetime_s = u64::from(user.borrow().tokens.expires_in_s);
         let age_s = issued_at.get().elapsed().as_secs();

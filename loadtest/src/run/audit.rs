@@ -66,7 +66,7 @@ pub async fn audit(job: &Job, users: &[u32], shared: &Shared) -> Result<BTreeSet
 }
 
 /// Audits a sample of those `rooms` that are this worker's own, and returns their numbers.
-pub async fn audit_sample(job: &Job, rooms: impl Iterator<Item = u32>, shared: &Shared) -> Result<BTreeSet<u32>> {
+pub(crate) async fn audit_sample(job: &Job, rooms: impl Iterator<Item = u32>, shared: &Shared) -> Result<BTreeSet<u32>> {
     let population = &Population::for_worker(&job.scenario, job.worker, job.workers);
     let started = Instant::now();
     let own = rooms.filter(|room| is_own_room(shared, &population.rooms[*room as usize]));

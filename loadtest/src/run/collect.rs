@@ -49,7 +49,7 @@ impl Collector {
     }
 
     /// Adds one worker's statistics for a second. Once all workers have reported it, returns its timeline sample and merged tally.
-    pub fn add_second(&mut self, second: &SecondStats, nodes: impl FnOnce() -> Vec<NodeMoment>) -> Option<(Moment, Tally)> {
+    pub(crate) fn add_second(&mut self, second: &SecondStats, nodes: impl FnOnce() -> Vec<NodeMoment>) -> Option<(Moment, Tally)> {
         if self.seconds_after_warm_up().contains(&second.number) {
             self.workers_cpu_us += second.cpu_us;
         }
@@ -172,7 +172,7 @@ impl Collector {
     }
 
     /// Returns the phase that ended at `second`, if any.
-    pub fn phase_ended_at(&self, second: f64) -> Option<usize> {
+    pub(crate) fn phase_ended_at(&self, second: f64) -> Option<usize> {
         self.phases().iter().position(|phase| (phase.to_s - second).abs() < 0.5)
     }
 
@@ -183,7 +183,7 @@ impl Collector {
     }
 
     /// The mean CPU use of all workers together after the warm-up, in cores.
-    pub fn workers_cores(&self) -> f64 {
+    pub(crate) fn workers_cores(&self) -> f64 {
         self.workers_cpu_us as f64 / 1e6 / self.seconds_after_warm_up().len().max(1) as f64
     }
 
@@ -198,7 +198,7 @@ impl Collector {
         Generator { workers: self.workers, connections, lag, cpu_percent, ..Generator::default() }
     }
 
-    pub fn into_timeline(self) -> (Vec<Moment>, Vec<Slice>) {
+    pub(crate) fn into_timeline(self) -> (Vec<Moment>, Vec<Slice>) {
         (self.timeline, self.slices.into_slices())
     }
 }

@@ -47,7 +47,7 @@ impl Copies {
     }
 
     /// The users of one copy who are in no room.
-    pub fn idle_users(&self) -> usize {
+    pub(crate) fn idle_users(&self) -> usize {
         (0..self.scenario.population.users).filter(|user| self.population.rooms_of(*user).is_empty()).count()
     }
 

@@ -47,7 +47,7 @@ impl Disconnects {
         *self.during_stage.entry(cause.to_string()).or_default() += 1;
     }
 
-    pub fn start_stage(&mut self) {
+    pub(crate) fn start_stage(&mut self) {
         add(&mut self.before_stage, &std::mem::take(&mut self.during_stage));
         self.failed_attempts = 0;
     }

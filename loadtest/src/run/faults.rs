@@ -18,7 +18,7 @@ use crate::scenario::{Fault, FaultKind, Scenario};
 /// A node fault that has not recovered within this time fails the run.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
 
-pub struct FaultInjector {
+pub(crate) struct FaultInjector {
     due: VecDeque<(u64, Fault)>,
     node: Option<MonitoredNode>,
     cluster: Option<Arc<LocalCluster>>,

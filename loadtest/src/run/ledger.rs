@@ -203,7 +203,7 @@ impl Ledger {
     }
 
     /// Checks one event of the final history. Events must be passed in seq order.
-    pub fn audit_event(&mut self, room: u32, event: &Event) {
+    pub(crate) fn audit_event(&mut self, room: u32, event: &Event) {
         let state = &mut self.rooms[room as usize];
         if let Some(existing) = state.entry(event.seq)
             && existing.cmid != event.cmid
@@ -222,7 +222,7 @@ impl Ledger {
     }
 
     /// Ends the audit at `head`. Events that were acknowledged or seen but are not in the history are lost.
-    pub fn finish_audit(&mut self, room: u32, head: u64) {
+    pub(crate) fn finish_audit(&mut self, room: u32, head: u64) {
         let state = &mut self.rooms[room as usize];
         let seen = state.base + state.entries.len() as u64;
         for seq in head + 1..=seen {

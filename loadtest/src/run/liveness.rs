@@ -20,7 +20,7 @@ impl Liveness {
         Self { interval_ms, must_ping, ..Self::default() }
     }
 
-    pub fn on_input(&mut self, now_us: u64) {
+    pub(crate) fn on_input(&mut self, now_us: u64) {
         self.is_probing = false;
         self.since_us = now_us;
     }
@@ -35,7 +35,7 @@ impl Liveness {
     }
 
     /// `random`, from 0 to 1, keeps clients that connected together from pinging together.
-    pub fn next_check_us(&self, now_us: u64, random: f64) -> u64 {
+    pub(crate) fn next_check_us(&self, now_us: u64, random: f64) -> u64 {
         let ping_us = if self.must_ping { now_us + self.intervals_us(0.7 + 0.25 * random) } else { u64::MAX };
         ping_us.min(self.deadline_us())
     }

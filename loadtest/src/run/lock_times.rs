@@ -10,7 +10,7 @@ const SWITCH: &str = "HUBBUB_TRACE_LOCK_TIMES";
 const METRIC: &str = "hubbub_lock_held_nanoseconds_total";
 const SITES_MAX: usize = 5;
 
-pub struct LockTimes<'a>(Vec<(&'a MonitoredNode, Sample)>);
+pub(crate) struct LockTimes<'a>(Vec<(&'a MonitoredNode, Sample)>);
 
 pub(crate) struct Sample {
     pid: u32,

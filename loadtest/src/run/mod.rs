@@ -42,7 +42,8 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 
-pub use fleet::{KEY_ENV, RemoteWorkers, WorkerKind, WorkerOptions, join};
+pub(crate) use fleet::KEY_ENV;
+pub use fleet::{RemoteWorkers, WorkerKind, WorkerOptions, join};
 pub use nodes::MonitoredNode;
 pub use stop::StopSignal;
 
@@ -342,7 +343,7 @@ async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResu
 }
 
 /// Fails if `folder` is not empty, because the histories of different runs must not be mixed.
-pub fn check_history_folder(folder: &std::path::Path) -> Result<()> {
+pub(crate) fn check_history_folder(folder: &std::path::Path) -> Result<()> {
     let is_used = std::fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some());
     ensure!(!is_used, "{} is not empty; use a new directory for the history", folder.display());
     Ok(())

@@ -31,7 +31,7 @@ pub struct MonitoredNode {
     version: Option<String>,
 }
 
-pub async fn wait_until_all_idle(nodes: &[MonitoredNode], on_event: RunEventSink<'_>) -> anyhow::Result<()> {
+pub(crate) async fn wait_until_all_idle(nodes: &[MonitoredNode], on_event: RunEventSink<'_>) -> anyhow::Result<()> {
     let report_progress = |done| on_event(RunEvent::Preparing { step: "waiting for idle", done, total: nodes.len() as u32 });
     let mut waits = nodes.iter().map(MonitoredNode::wait_until_idle).collect::<FuturesUnordered<_>>();
     let mut done = 0;
@@ -61,7 +61,7 @@ impl MonitoredNode {
     }
 
     /// Finds the local process that listens on `address`, if permissions allow inspecting it.
-    pub fn find_local(address: SocketAddr) -> Option<Self> {
+    pub(crate) fn find_local(address: SocketAddr) -> Option<Self> {
         let pid = listening_pid(address)?;
         Some(Self { name: format!("node (process {pid})"), pid: Arc::new(AtomicU32::new(pid)), process: None, version: None })
     }
@@ -106,12 +106,12 @@ impl MonitoredNode {
     }
 
     /// Meaningful only while no fault is being injected.
-    pub fn has_exited(&self) -> bool {
+    pub(crate) fn has_exited(&self) -> bool {
         !process::is_alive(self.pid.load(Ordering::Relaxed))
     }
 
     /// Whether the harness started this node.
-    pub fn is_managed(&self) -> bool {
+    pub(crate) fn is_managed(&self) -> bool {
         self.process.is_some()
     }
 
@@ -166,7 +166,7 @@ impl MonitoredNode {
 
 /// Samples the CPU and memory use of all nodes in a run.
 #[derive(Clone)]
-pub struct ResourceMonitor {
+pub(crate) struct ResourceMonitor {
     readings: Vec<(MonitoredNode, Reading)>,
     sampled_us: u64,
 }

@@ -120,7 +120,7 @@ impl Prepared {
     }
 
     /// Renews the tokens if preparing a cluster took long. Otherwise many first connections would be rejected.
-    pub async fn renew_old_tokens(&mut self, options: &Options, on_event: RunEventSink<'_>) -> Result<()> {
+    pub(crate) async fn renew_old_tokens(&mut self, options: &Options, on_event: RunEventSink<'_>) -> Result<()> {
         let node = options.nodes.first().filter(|node| self.target_config.is_cluster && node.is_managed());
         if let Some(node) = node.filter(|_| self.created_at.elapsed() > TOKEN_AGE_MAX) {
             let total = self.accounts.len() as u32;

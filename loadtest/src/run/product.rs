@@ -33,7 +33,7 @@ const FIRST_SENDER: u32 = 10_000_000;
 const ANCHOR_EVENTS_MAX: u64 = 100;
 
 /// What the REST actions of one worker share.
-pub struct ProductActions {
+pub(crate) struct ProductActions {
     shared: Rc<Shared>,
     api_key: Option<String>,
     next_sender: Cell<u32>,

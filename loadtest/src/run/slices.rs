@@ -8,7 +8,7 @@ use crate::report::{Slice, Sliced};
 pub const SLICES_MAX: u32 = 60;
 
 #[derive(Debug, Default)]
-pub struct Slices {
+pub(crate) struct Slices {
     slice_s: u32,
     /// The slice being filled: its first second, its number of seconds and its tally.
     current: Option<(u32, u32, Tally)>,

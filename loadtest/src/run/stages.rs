@@ -98,7 +98,7 @@ impl<'a> Connected<'a> {
     }
 
     /// Runs some of the phases. The times of faults count from the first of these.
-    pub async fn load_phases(self, phases: Range<usize>) -> Result<Loaded<'a>> {
+    pub(crate) async fn load_phases(self, phases: Range<usize>) -> Result<Loaded<'a>> {
         let Self { setup, mut fleet, monitor, .. } = self;
         let scenario = Scenario { phase: setup.scenario.phase[phases.clone()].to_vec(), ..setup.scenario.clone() };
         let measurement = Measurement::start();
@@ -111,7 +111,7 @@ impl<'a> Connected<'a> {
 
 impl<'a> Loaded<'a> {
     /// The mean CPU use of all workers together after the warm-up, in cores.
-    pub fn generator_cores(&self) -> f64 {
+    pub(crate) fn generator_cores(&self) -> f64 {
         self.results.collector.workers_cores()
     }
 
@@ -130,7 +130,7 @@ impl<'a> Loaded<'a> {
     }
 
     /// Like `checkpoint`, with a lower bound for each room's head. It does not judge the report, and also returns the totals.
-    pub async fn checkpoint_at(self, heads: Vec<u64>) -> Result<(RunReport, Tally, Connected<'a>)> {
+    pub(crate) async fn checkpoint_at(self, heads: Vec<u64>) -> Result<(RunReport, Tally, Connected<'a>)> {
         let Self { setup, mut fleet, scenario, mut results, conditions } = self;
         if let Some(error) = results.fatal_error.take() {
             return Err(error);

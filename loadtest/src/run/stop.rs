@@ -12,7 +12,7 @@ impl StopSignal {
     pub fn request(&self) {
         self.0.send_modify(|count| *count = count.saturating_add(1));
     }
-    pub fn is_requested(&self) -> bool {
+    pub(crate) fn is_requested(&self) -> bool {
         *self.0.borrow() > 0
     }
     /// Waits for the first request. Cancel-safe.
@@ -30,7 +30,7 @@ impl StopSignal {
     }
 
     /// Runs a preparation step and fails if a stop is requested first, because there are no results to report yet.
-    pub async fn cancel_on_request<T>(&self, preparing: impl Future<Output = Result<T>>) -> Result<T> {
+    pub(crate) async fn cancel_on_request<T>(&self, preparing: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             prepared = preparing => prepared,
             () = self.requested() => bail!("stopped before the run began: there is nothing to report"),

@@ -40,7 +40,7 @@ impl TargetConfig {
 
 impl Targets {
     /// Returns the target of a user's first connection.
-    pub fn for_user(&self, population: &Population, user: u32) -> Target {
+    pub(crate) fn for_user(&self, population: &Population, user: u32) -> Target {
         let TargetConfig { nodes, sources, is_cluster, .. } = &self.config;
         // In a cluster, the population's nodes are its copies, and the users of each copy must spread over all nodes.
         let own_node = population.node(population.account(user));

@@ -8,7 +8,7 @@ use super::prose;
 use crate::plan::Random;
 
 /// The minimum text length, which fits any marker.
-pub const MARKER_BYTES_MAX: usize = 64;
+pub(crate) const MARKER_BYTES_MAX: usize = 64;
 
 const FILLER: &str = "canary-q7x the quick brown fox jumps over the lazy dog and lies down in the sun again, ";
 

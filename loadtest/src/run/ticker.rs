@@ -14,7 +14,7 @@ use crate::plan::PlannedAction;
 const BATCHES_MAX: usize = 1_024;
 const BATCH_MAX: usize = 256;
 
-pub struct Ticker {
+pub(crate) struct Ticker {
     batches: mpsc::Receiver<Vec<PlannedAction>>,
 }
 

@@ -6,7 +6,7 @@ use crate::measure::{ActionKind, Tally};
 
 /// Returns a tally for each phase, with the `requests` that it scheduled. They have latencies, but do not count as done. All times
 /// are on the run clock.
-pub fn latencies_by_phase(requests: impl Iterator<Item = (ActionKind, Timing)>, phase_ends_us: &[u64], now_us: u64) -> Vec<Tally> {
+pub(crate) fn latencies_by_phase(requests: impl Iterator<Item = (ActionKind, Timing)>, phase_ends_us: &[u64], now_us: u64) -> Vec<Tally> {
     let mut phases = vec![Tally::default(); phase_ends_us.len()];
     for (kind, Timing { intended_us, actual_us }) in requests {
         // The SDK's timers may still send markers after the last phase. Those are not part of the load.

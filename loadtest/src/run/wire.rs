@@ -6,7 +6,7 @@ use schema::{RoomId, ServerEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
 #[derive(Debug, PartialEq)]
-pub enum PeekedFrame {
+pub(crate) enum PeekedFrame {
     /// A room event. `hash` is equal for all recipients of the same bytes.
     Delivered {
         room: RoomId,
@@ -22,7 +22,7 @@ pub enum PeekedFrame {
     Malformed(String),
 }
 
-pub fn peek_frame(body: &[u8], format: Format) -> PeekedFrame {
+pub(crate) fn peek_frame(body: &[u8], format: Format) -> PeekedFrame {
     if format == Format::Json {
         if let Some((room, seq)) = peek_json_event(body) {
             return PeekedFrame::Delivered { room, seq, hash: xxh3_64(body) };
@@ -40,7 +40,7 @@ pub fn peek_frame(body: &[u8], format: Format) -> PeekedFrame {
 }
 
 /// Parses `{"event":{"room":"…","seq":N`.
-pub fn peek_json_event(body: &[u8]) -> Option<(RoomId, u64)> {
+pub(crate) fn peek_json_event(body: &[u8]) -> Option<(RoomId, u64)> {
     let (room, rest) = body.strip_prefix(br#"{"event":{"room":""#)?.split_at_checked(36)?;
     let (seq, _) = parse_number(rest.strip_prefix(br#"","seq":"#)?)?;
     Some((RoomId(uuid::Uuid::try_parse_ascii(room).ok()?), seq))

@@ -86,7 +86,7 @@ impl AccessLogStats {
         }
     }
 
-    pub fn user_count(&self) -> usize {
+    pub(crate) fn user_count(&self) -> usize {
         self.users.len().max(1)
     }
     /// The time between the first and the last request, or 0 if no time could be read.

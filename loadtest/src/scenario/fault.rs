@@ -57,7 +57,7 @@ pub enum FaultKind {
 
 /// The setup that a fault requires. Each variant includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FaultRequirement {
+pub(crate) enum FaultRequirement {
     Nothing,
     /// A node started by the harness.
     Node,
@@ -104,7 +104,7 @@ impl FaultKind {
         }
     }
 
-    pub fn requirement(self) -> FaultRequirement {
+    pub(crate) fn requirement(self) -> FaultRequirement {
         match self {
             Self::Cut => FaultRequirement::Nothing,
             Self::Kill | Self::Pause | Self::Restart => FaultRequirement::Node,

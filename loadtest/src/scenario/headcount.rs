@@ -8,7 +8,7 @@ const VIEWERS_MAX: u64 = 10_000_000;
 
 impl Scenario {
     /// Whether no room has viewers and no phase sets a number of users or viewers.
-    pub fn has_fixed_population(&self) -> bool {
+    pub(crate) fn has_fixed_population(&self) -> bool {
         let of_phases = self.phase.iter().flat_map(|phase| [phase.users, phase.users_to, phase.viewers, phase.viewers_to]);
         self.rooms.iter().map(|rooms| rooms.viewers).chain(of_phases).all(|count| count.is_none())
     }
@@ -28,7 +28,7 @@ impl Scenario {
     }
 
     /// Changes the population, and keeps each phase's share of it.
-    pub fn set_users(&mut self, users: u32) {
+    pub(crate) fn set_users(&mut self, users: u32) {
         let previous = std::mem::replace(&mut self.population.users, users);
         for count in self.phase.iter_mut().flat_map(|phase| [&mut phase.users, &mut phase.users_to]).flatten() {
             *count = (u64::from(*count) * u64::from(users)).div_ceil(previous.into()) as u32;

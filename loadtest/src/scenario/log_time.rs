@@ -7,7 +7,7 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use jiff::fmt::strtime::BrokenDownTime;
 use jiff::tz::Offset;
 
-pub const ACCEPTED: &str = "2026-11-21T11:40:25+01:00 (ISO 8601), 21/Nov/2026:11:40:25 +0100 (common log format), \
+pub(crate) const ACCEPTED: &str = "2026-11-21T11:40:25+01:00 (ISO 8601), 21/Nov/2026:11:40:25 +0100 (common log format), \
     Sat, 21 Nov 2026 11:40:25 GMT (HTTP), or Unix seconds, milliseconds, microseconds or nanoseconds";
 
 /// The years 2000 to 2099. This range tells the units of Unix time apart, and excludes durations and two-digit years.

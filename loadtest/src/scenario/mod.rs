@@ -20,7 +20,8 @@ pub use actions::Actions;
 pub use built_in::{BUILT_IN, built_in};
 pub(crate) use built_in::{built_in_names, built_in_text};
 pub(crate) use episodes::vary_faults;
-pub use fault::{FaultKind, FaultRequirement, FaultTarget};
+pub(crate) use fault::FaultRequirement;
+pub use fault::{FaultKind, FaultTarget};
 pub use span::Span;
 pub use validate::ScenarioError;
 pub(crate) use validate::USERS_MAX;
@@ -268,7 +269,7 @@ pub struct Threshold {
     pub at_least: Option<f64>,
 }
 
-pub const PERSONA_ACTIONS: &[ActionKind] = {
+pub(crate) const PERSONA_ACTIONS: &[ActionKind] = {
     use ActionKind::*;
     &[Post, Edit, React, Read, Typing, Page, Ping, Thread, Upload, Search, Inbox, ServerPost, View]
 };
@@ -287,7 +288,7 @@ impl Scenario {
         actions.filter(|(_, weight)| **weight > 0.0).filter_map(|(name, _)| ActionKind::of(name)).any(matches)
     }
 
-    pub fn needs_api_key(&self) -> bool {
+    pub(crate) fn needs_api_key(&self) -> bool {
         self.has_action(ActionKind::needs_api_key) || self.viewers().any(|viewers| viewers > 0)
     }
 
@@ -304,7 +305,7 @@ impl Scenario {
     }
 
     /// The total duration of all phases.
-    pub fn duration_us(&self) -> u64 {
+    pub(crate) fn duration_us(&self) -> u64 {
         self.phase.iter().map(|phase| phase.duration.us()).sum()
     }
 }

@@ -17,7 +17,7 @@ const CHANGE_BYTES: u64 = 32;
 const NOTICE: Duration = Duration::from_millis(100);
 
 /// Bypasses libc, and therefore the library.
-pub fn real_ns(clock: ClockId) -> i64 {
+pub(crate) fn real_ns(clock: ClockId) -> i64 {
     let time = clock_gettime(clock);
     time.tv_sec * 1_000_000_000 + time.tv_nsec
 }
@@ -75,7 +75,7 @@ pub struct Clock {
 
 impl Clock {
     /// Fills an empty file with a clock that runs in real time until `set_factor`.
-    pub fn initialise(file: &File, factor: u32) -> io::Result<()> {
+    pub(crate) fn initialise(file: &File, factor: u32) -> io::Result<()> {
         let wall_offset_ns = real_ns(ClockId::Realtime) - real_ns(ClockId::Monotonic);
         file.set_len(CHANGES_AT + 256 * CHANGE_BYTES)?;
         file.write_all_at(&wall_offset_ns.to_ne_bytes(), WALL_OFFSET_AT)?;
@@ -93,7 +93,7 @@ impl Clock {
     }
 
     /// Blocks until the factor applies. Waits that have already begun keep their real duration, so a lower factor makes them end late.
-    pub fn set_factor(&mut self, factor: f64) {
+    pub(crate) fn set_factor(&mut self, factor: f64) {
         if factor == self.factor() {
             return;
         }

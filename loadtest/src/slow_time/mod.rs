@@ -87,7 +87,7 @@ pub fn factor() -> u32 {
 }
 
 /// The monotonic clock that all processes of the run share. `Instant` reads the same clock, but does not reveal its value.
-pub fn monotonic_us() -> u64 {
+pub(crate) fn monotonic_us() -> u64 {
     match *SETTINGS {
         Some(settings) => crate::run::unix_us().saturating_add_signed(-settings.wall_offset_ns / 1000),
         None => real_us(),
@@ -95,24 +95,24 @@ pub fn monotonic_us() -> u64 {
 }
 
 /// The monotonic clock, never slowed.
-pub fn real_us() -> u64 {
+pub(crate) fn real_us() -> u64 {
     clock::real_ns(ClockId::Monotonic) as u64 / 1000
 }
 
 /// Whether a process keeps the same time as this one.
-pub fn shares_clock(pid: u32) -> bool {
+pub(crate) fn shares_clock(pid: u32) -> bool {
     SETTINGS.is_none() || preload::is_loaded_by(pid)
 }
 
 /// Keeps the rest of the set-up at this share of the full factor or above, so that a sudden load cannot starve a large cluster.
-pub fn limit_set_up_speed(share: f64) {
+pub(crate) fn limit_set_up_speed(share: f64) {
     if let Some(controller) = CONTROLLER.get() {
         controller.lock().set_up_factor_min = (f64::from(factor()) * share).max(1.0);
     }
 }
 
 /// The figures that describe all measurements so far. Empty in real time.
-pub fn all_metrics() -> Vec<HeadlineMetric> {
+pub(crate) fn all_metrics() -> Vec<HeadlineMetric> {
     metrics_since(MachineLoad::default())
 }
 

@@ -10,7 +10,7 @@ const RAISE: f64 = 1.5;
 const LOWER: f64 = 1.15;
 
 /// `busy_percent` is the use of all the machine's cores at `factor`.
-pub fn next_factor(factor: f64, busy_percent: f64, min: f64, max: f64) -> f64 {
+pub(crate) fn next_factor(factor: f64, busy_percent: f64, min: f64, max: f64) -> f64 {
     let next = match busy_percent {
         BUSY_PERCENT.. => factor * RAISE,
         IDLE_PERCENT.. => factor,

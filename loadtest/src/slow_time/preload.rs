@@ -14,12 +14,12 @@ use rustix::time::ClockId;
 
 use super::clock::{Clock, real_ns};
 
-pub const CLOCK_ENV: &str = "SLOW_TIME_CLOCK";
+pub(crate) const CLOCK_ENV: &str = "SLOW_TIME_CLOCK";
 const SOURCE: &str = include_str!("library.c");
 const LIBRARY_NAME: &str = "hubbub-slow-time-library";
 
 /// The files must stay open for as long as processes start.
-pub struct Preload {
+pub(crate) struct Preload {
     library: File,
     clock: File,
 }
@@ -48,7 +48,7 @@ impl Preload {
 }
 
 /// The path under which any process finds this one's open files, by number.
-pub fn own_files() -> String {
+pub(crate) fn own_files() -> String {
     format!("/proc/{}/fd/", std::process::id())
 }
 
@@ -64,12 +64,12 @@ fn anonymous_file(_name: &str) -> io::Result<File> {
 }
 
 /// A statically linked program ignores `LD_PRELOAD`.
-pub fn is_loaded_by(pid: u32) -> bool {
+pub(crate) fn is_loaded_by(pid: u32) -> bool {
     fs::read_to_string(format!("/proc/{pid}/maps")).is_ok_and(|maps| maps.contains(LIBRARY_NAME))
 }
 
 /// Whether this process's clock and sleeps are slowed by `factor`. A busy machine only adds real time, so it cannot cause a false alarm.
-pub fn is_slowed(factor: u32) -> bool {
+pub(crate) fn is_slowed(factor: u32) -> bool {
     const PAUSE: Duration = Duration::from_millis(2);
     const TOLERANCE: f64 = 0.99;
     let started_ns = real_ns(ClockId::Monotonic);

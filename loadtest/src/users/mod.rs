@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 pub(crate) use provision::add_all;
-pub use provision::provision;
+pub(crate) use provision::provision;
 pub use rooms::create_rooms;
 pub use sign_up::sign_up;
 pub(crate) use sign_up::sign_up_one;

@@ -14,7 +14,7 @@ use super::{OnProgress, SETUP_TIMEOUT, TestUser};
 use crate::process::Process;
 
 /// Existing users are signed in again, so their access tokens are valid for ten minutes from now.
-pub async fn provision(node: &Process, prefix: &str, count: u32, on_progress: OnProgress<'_>) -> Result<Vec<TestUser>> {
+pub(crate) async fn provision(node: &Process, prefix: &str, count: u32, on_progress: OnProgress<'_>) -> Result<Vec<TestUser>> {
     add_all(node, (0..count).map(|n| format!("{prefix}{n}")).collect(), true, on_progress).await
 }
 

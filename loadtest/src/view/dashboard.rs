@@ -8,7 +8,7 @@ use crate::report::{Fault, Moment};
 use crate::run::RunEvent;
 use crate::scenario::{PERSONA_ACTIONS, Scenario};
 
-pub const HISTORY_SECONDS_MAX: usize = 240;
+pub(crate) const HISTORY_SECONDS_MAX: usize = 240;
 
 #[derive(Debug)]
 pub struct Dashboard {
@@ -82,7 +82,7 @@ impl Dashboard {
         }
     }
 
-    pub fn planned_users(&self, at_s: f64) -> u32 {
+    pub(crate) fn planned_users(&self, at_s: f64) -> u32 {
         self.scenario.users_online().at((at_s * 1e6) as u64)
     }
     pub fn name(&self) -> &str {

@@ -14,7 +14,7 @@ const BUCKETS_US: [u64; 15] =
 type Count = fn(&ActionStats) -> u64;
 
 #[derive(Debug, Default)]
-pub struct Exposition {
+pub(crate) struct Exposition {
     totals: Tally,
     latest: Moment,
     faults: BTreeMap<String, u64>,

@@ -8,10 +8,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::run::StopSignal;
 
 /// Shown after the first stop request.
-pub const STOPPING_HINT: &str = "stopping: verification and the report take up to a minute; press Ctrl-C again to abort";
+pub(crate) const STOPPING_HINT: &str = "stopping: verification and the report take up to a minute; press Ctrl-C again to abort";
 
 /// Handles signals until the runtime shuts down. Without a live screen, pass `has_started`: while it is true, the hint goes to stderr.
-pub fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) {
+pub(crate) fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) {
     for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
         // If registration fails, the signal keeps its default behaviour.
         let Ok(mut signal) = signal(kind) else { continue };

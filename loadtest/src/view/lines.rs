@@ -10,7 +10,7 @@ use crate::run::RunEvent;
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub struct LineLogger {
+pub(crate) struct LineLogger {
     /// The preparation step that was logged last, and when.
     last_step: Option<(&'static str, Instant)>,
     last_second_line: Option<Instant>,
@@ -52,7 +52,7 @@ impl LineLogger {
     }
 }
 
-pub fn fault_line(fault: &Fault) -> String {
+pub(crate) fn fault_line(fault: &Fault) -> String {
     let until = fault.until_s.map_or_else(String::new, |until| format!(", recovered at {until:.2} s"));
     format!("fault at {:.2} s: {} {}{until}", fault.at_s, fault.name, fault.detail)
 }

@@ -19,7 +19,7 @@ use crate::run::{RunEvent, StopSignal};
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
-pub struct LiveScreen {
+pub(crate) struct LiveScreen {
     dashboard: Arc<Mutex<Dashboard>>,
     is_closed: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,

@@ -3,7 +3,7 @@
 use super::{Scanner, Span, after, cover, embedded, names_location, within};
 
 /// The GUID of the header object.
-pub const SIGNATURE: &[u8] = b"\x30\x26\xb2\x75\x8e\x66\xcf\x11\xa6\xd9\x00\xaa\x00\x62\xce\x6c";
+pub(crate) const SIGNATURE: &[u8] = b"\x30\x26\xb2\x75\x8e\x66\xcf\x11\xa6\xd9\x00\xaa\x00\x62\xce\x6c";
 // How the GUIDs of the objects in the header begin.
 const HEADER_EXTENSION: &[u8] = b"\xb5\x03\xbf\x5f";
 const EXTENDED_CONTENT: &[u8] = b"\x40\xa4\xd0\xd2";

@@ -15,7 +15,7 @@ const OGG_COMMENT_PREFIXES: [&[u8]; 4] = [b"OpusTags", b"\x03vorbis", b"\x81theo
 const OGG_PAGES_CHECKED: usize = 32;
 
 /// Cleans the pictures of an ID3v2 tag, and blanks the user-defined text frames whose description names a location.
-pub fn id3(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn id3(scanner: &mut Scanner<'_>) -> Option<()> {
     let whole = scanner.whole();
     let header = scanner.head(&whole, 10)?;
     let length = id3_length(&header)?;
@@ -52,7 +52,7 @@ fn id3_description(body: &[u8]) -> Vec<u8> {
     text.chunks(unit_bytes).map_while(|unit| unit.iter().copied().find(|byte| *byte != 0)).collect()
 }
 
-pub fn flac(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn flac(scanner: &mut Scanner<'_>) -> Option<()> {
     let whole = scanner.whole();
     flac_at(scanner, whole)
 }
@@ -78,7 +78,7 @@ fn flac_at(scanner: &mut Scanner<'_>, mut rest: Span) -> Option<()> {
 }
 
 /// Blanks the values in a Core Audio file's `info` chunks whose key names a location.
-pub fn caf(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn caf(scanner: &mut Scanner<'_>) -> Option<()> {
     let mut rest = after(&scanner.whole(), 8);
     while let Some(header) = scanner.take(&mut rest, 12) {
         let body = within(&rest, 0, big_endian(&header[4..]));
@@ -150,7 +150,7 @@ impl Page {
     }
 }
 
-pub fn ogg(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn ogg(scanner: &mut Scanner<'_>) -> Option<()> {
     let mut rest = scanner.whole();
     for _ in 0..OGG_PAGES_CHECKED {
         let first = Page::read(scanner, &mut rest)?;

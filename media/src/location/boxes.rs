@@ -3,7 +3,7 @@
 use super::{Scanner, Span, big_endian, within};
 
 /// A box, under its QuickTime name.
-pub struct Atom {
+pub(crate) struct Atom {
     pub kind: [u8; 4],
     pub start: u64,
     /// Shorter than declared in a truncated file.
@@ -12,7 +12,7 @@ pub struct Atom {
 
 impl Scanner<'_> {
     /// Reads the box at the start of `rest` and advances past it.
-    pub fn next_box(&mut self, rest: &mut Span) -> Option<Atom> {
+    pub(crate) fn next_box(&mut self, rest: &mut Span) -> Option<Atom> {
         let start = rest.start;
         let header = self.take(rest, 8)?;
         let length = match big_endian(&header[..4]) {
@@ -26,14 +26,14 @@ impl Scanner<'_> {
     }
 
     /// The body of the first box at this path.
-    pub fn find_box(&mut self, parent: &Span, path: &[&[u8; 4]]) -> Option<Span> {
+    pub(crate) fn find_box(&mut self, parent: &Span, path: &[&[u8; 4]]) -> Option<Span> {
         path.iter().try_fold(parent.clone(), |mut rest, kind| {
             std::iter::from_fn(|| self.next_box(&mut rest)).find(|atom| atom.kind == **kind).map(|atom| atom.body)
         })
     }
 
     /// Turns a box into padding.
-    pub fn erase_box(&mut self, atom: Atom) {
+    pub(crate) fn erase_box(&mut self, atom: Atom) {
         self.write(atom.start + 4, b"free");
         self.fill(atom.body, 0);
     }

@@ -28,7 +28,7 @@ pub fn picture(scanner: &mut Scanner<'_>, tag: &Span) -> Option<()> {
 }
 
 /// Like [`picture`], for a tag in Base64. One that cannot be checked is blanked.
-pub fn encoded_picture(text: &mut [u8]) {
+pub(crate) fn encoded_picture(text: &mut [u8]) {
     match cleaned(text).filter(|cleaned| cleaned.len() == text.len()) {
         Some(cleaned) => text.copy_from_slice(cleaned.as_bytes()),
         None => text.fill(b' '),

@@ -10,7 +10,7 @@ const KEPT_USER_DATA: &[u8] = b"name titl auth dscp cprt perf gnre albm yrrc dat
     \xa9nam \xa9ART \xa9alb \xa9aut \xa9cmt \xa9cpy \xa9day \xa9des \xa9gen \xa9mak \xa9mod \xa9swr \xa9too \xa9enc";
 /// How the ids of the `uuid` boxes that players need begin: spherical video, PIFF protection, Smooth Streaming and Sony's profiles.
 const KEPT_UUIDS: [&[u8]; 5] = [b"\xff\xcc\x82\x63", b"\xd0\x8a\x4f\x18", b"\xa5\xd4\x0b\x30", b"PROF", b"USMT"];
-pub const XMP_UUID: &[u8] = b"\xbe\x7a\xcf\xcb";
+pub(crate) const XMP_UUID: &[u8] = b"\xbe\x7a\xcf\xcb";
 /// Editors leave old metadata in padding.
 const LEFTOVERS: [&[u8]; 6] = [b"\xa9xyz", b"loci\0", b"iso6709", b"latitude", b"$gprmc", b"$gnrmc"];
 const KEY_BYTES_MAX: u64 = 256;
@@ -28,7 +28,7 @@ pub fn file(scanner: &mut Scanner<'_>) -> Option<()> {
 }
 
 /// Offsets in the boxes count from the start of `file`.
-pub fn top_level(scanner: &mut Scanner<'_>, file: &Span) {
+pub(crate) fn top_level(scanner: &mut Scanner<'_>, file: &Span) {
     let mut rest = file.clone();
     let mut tracks = Tracks::new(file.clone());
     while let Some(atom) = scanner.next_box(&mut rest) {

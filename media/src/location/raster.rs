@@ -17,7 +17,7 @@ pub fn jpeg(scanner: &mut Scanner<'_>) -> Option<()> {
 }
 
 /// Advances `rest` to the end of the image, or to the damage.
-pub fn jpeg_segments(scanner: &mut Scanner<'_>, rest: &mut Span) -> Option<()> {
+pub(crate) fn jpeg_segments(scanner: &mut Scanner<'_>, rest: &mut Span) -> Option<()> {
     while let Some(kind) = next_marker(scanner, rest).filter(|kind| !matches!(kind, 0xd8 | 0xd9)) {
         let length = scanner.number(rest, 2)?.checked_sub(2)?;
         let body = within(rest, 0, length);
@@ -55,7 +55,7 @@ pub fn png(scanner: &mut Scanner<'_>) -> Option<()> {
 }
 
 /// Returns the image's header and what follows the image. `None` unless `file` is a PNG.
-pub fn png_chunks(scanner: &mut Scanner<'_>, file: &Span) -> Option<(Option<Header>, Span)> {
+pub(crate) fn png_chunks(scanner: &mut Scanner<'_>, file: &Span) -> Option<(Option<Header>, Span)> {
     scanner.head(file, 4).filter(|magic| magic.starts_with(b"\x89PNG"))?;
     let mut image = None;
     let mut rest = after(file, 8);
@@ -89,7 +89,7 @@ fn erase_chunk(scanner: &mut Scanner<'_>, body: Span, end: u64) -> Option<()> {
     Some(())
 }
 
-pub fn webp(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn webp(scanner: &mut Scanner<'_>) -> Option<()> {
     let whole = scanner.whole();
     let mut rest = after(&whole, 12);
     while let Some(header) = scanner.take(&mut rest, 8) {

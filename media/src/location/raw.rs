@@ -7,14 +7,14 @@ use super::{Scanner, after, embedded, tiff, xmp};
 const CANON_UUID: &[u8] = b"\x85\xc0\xb6\x87";
 
 /// Olympus ORF and Panasonic RW2.
-pub fn tiff_variant(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn tiff_variant(scanner: &mut Scanner<'_>) -> Option<()> {
     let whole = scanner.whole();
     tiff::exif(scanner, whole.clone());
     embedded::sweep(scanner, &whole)
 }
 
 /// RAF keeps its Exif data in an embedded JPEG.
-pub fn fujifilm(scanner: &mut Scanner<'_>) -> Option<()> {
+pub(crate) fn fujifilm(scanner: &mut Scanner<'_>) -> Option<()> {
     let whole = scanner.whole();
     embedded::sweep(scanner, &whole)
 }

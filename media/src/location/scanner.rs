@@ -97,7 +97,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Rises when a separate range is filled.
-    pub fn fill_count(&self) -> usize {
+    pub(crate) fn fill_count(&self) -> usize {
         self.fills.len()
     }
 

@@ -83,12 +83,12 @@ pub fn exif(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
 }
 
 /// `span` is a TIFF file whose first directory is the GPS directory.
-pub fn gps_only(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
+pub(crate) fn gps_only(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
     let tiff = Tiff::open(scanner, span)?;
     tiff.empty_gps(scanner, tiff.first)
 }
 
-pub fn iptc(scanner: &mut Scanner<'_>, mut rest: Span) -> Option<()> {
+pub(crate) fn iptc(scanner: &mut Scanner<'_>, mut rest: Span) -> Option<()> {
     while let [0x1c, record, dataset] = scanner.take(&mut rest, 3)?[..] {
         let length = scanner.number(&mut rest, 2)?;
         if record == 2 && IPTC_PLACES.contains(&dataset) {

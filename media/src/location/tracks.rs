@@ -29,7 +29,7 @@ struct Track {
     default_sample_bytes: u64,
 }
 
-pub struct Tracks {
+pub(crate) struct Tracks {
     file: Span,
     by_id: BTreeMap<u64, Track>,
 }
@@ -183,7 +183,7 @@ impl Content {
     }
 }
 
-pub fn has_coordinates(text: &[u8]) -> bool {
+pub(crate) fn has_coordinates(text: &[u8]) -> bool {
     let has_decimals = text.windows(5).any(|number| number[0] == b'.' && number[1..].iter().all(u8::is_ascii_digit));
     let has_pair = text.windows(2).filter(|number| number[0] == b'.' && number[1].is_ascii_digit()).count() >= 2;
     (has_decimals && has_pair && names_location(text)) || mentions(text, &[b"gprmc,", b"gnrmc,", b"gpgga,", b"gps (n/a"])

@@ -9,7 +9,7 @@ use super::{Scanner, Span, names_location};
 
 const PLACES: [&[u8]; 6] = [b"City", b"State", b"ProvinceState", b"Country", b"CountryCode", b"CountryName"];
 
-pub fn packet(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
+pub(crate) fn packet(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
     let text = scanner.head(&span, READ_BYTES_MAX)?;
     // A packet that is too long, compressed or in UTF-16 goes as a whole.
     if span.end - span.start > READ_BYTES_MAX || memmem::find(&text, b"xmlns").is_none() {

@@ -10,7 +10,7 @@ use object_store::{BackoffConfig, RetryConfig};
 use reqwest::{Method, StatusCode};
 
 /// Eight concurrent parts of 4 MiB take nine minutes at 0.5 Mbit/s. TCP notices a dead peer much sooner.
-pub const UPLOAD_TIMEOUT: Duration = Duration::from_secs(600);
+pub(crate) const UPLOAD_TIMEOUT: Duration = Duration::from_secs(600);
 pub const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The random delays total about three minutes. A retry reuses the signature, which is valid for 15 minutes.
@@ -25,7 +25,7 @@ const FIRST_RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Classifies failures for the library, which repeats idempotent requests that were `Interrupted`, and none after `Unknown`.
 #[derive(Debug)]
-pub struct BulkClient {
+pub(crate) struct BulkClient {
     uploads: HttpClient,
     others: HttpClient,
     first_failure: OnceLock<Instant>,

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::PartName;
 
-pub const TRAILER_BYTES: usize = 12;
+pub(crate) const TRAILER_BYTES: usize = 12;
 
 pub fn trailer(name: PartName, crc: u32) -> Vec<u8> {
     [&name.part.to_be_bytes()[..], &crc.to_be_bytes()].concat()

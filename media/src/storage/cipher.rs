@@ -12,9 +12,9 @@ use bytes::Bytes;
 use super::PartName;
 
 pub const CHUNK_BYTES: usize = 64 * 1024;
-pub const SEALED_CHUNK_BYTES: usize = CHUNK_BYTES + 16;
+pub(crate) const SEALED_CHUNK_BYTES: usize = CHUNK_BYTES + 16;
 
-pub struct Cipher(LessSafeKey);
+pub(crate) struct Cipher(LessSafeKey);
 
 impl Cipher {
     pub fn new(key: &[u8; 32], name: PartName) -> Self {

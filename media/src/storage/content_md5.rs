@@ -24,7 +24,7 @@ pub struct Signer {
 }
 
 #[derive(Debug)]
-pub struct ContentMd5 {
+pub(crate) struct ContentMd5 {
     pub inner: HttpClient,
     pub signer: Signer,
 }

@@ -12,7 +12,7 @@ use super::{Bucket, Storage};
 
 const MARKER: &str = "hubbub-storage";
 
-pub fn of_bucket(bucket: &Bucket<'_>) -> Uuid {
+pub(crate) fn of_bucket(bucket: &Bucket<'_>) -> Uuid {
     digest_id(format!("{}/{}", bucket.endpoint.trim_end_matches('/'), bucket.name).as_bytes())
 }
 

@@ -23,7 +23,7 @@ impl AuthorSpan {
     /// Part of the stored format.
     pub const EVENTS: u64 = 256;
     /// Part of the stored format.
-    pub const PER_BUCKET: u64 = 65_536;
+    pub(crate) const PER_BUCKET: u64 = 65_536;
 
     /// The first span of this span's bucket. Writers must store it too, whether or not it involves the user: the user's own partition
     /// holds only these rows, and they lead to the buckets' partitions.

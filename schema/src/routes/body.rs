@@ -2,13 +2,13 @@
 
 /// A type that can be a JSON body.
 #[cfg(feature = "generate")]
-pub trait BodyType: schemars::JsonSchema {}
+pub(crate) trait BodyType: schemars::JsonSchema {}
 #[cfg(feature = "generate")]
 impl<T: schemars::JsonSchema> BodyType for T {}
 
 /// A type that can be a JSON body.
 #[cfg(not(feature = "generate"))]
-pub trait BodyType {}
+pub(crate) trait BodyType {}
 #[cfg(not(feature = "generate"))]
 impl<T> BodyType for T {}
 

@@ -34,7 +34,8 @@ mod transfer;
 use std::sync::LazyLock;
 
 pub use access::Access;
-pub use body::{Body, BodyType};
+pub use body::Body;
+pub(crate) use body::BodyType;
 pub use rate::Rate;
 pub use table::ROUTES as CORE_ROUTES;
 

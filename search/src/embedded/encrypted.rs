@@ -33,7 +33,7 @@ fn nonce(chunk: usize) -> Nonce {
 }
 
 #[derive(Clone, Debug)]
-pub struct EncryptedDirectory {
+pub(crate) struct EncryptedDirectory {
     inner: MmapDirectory,
     key: Arc<hmac::Key>,
 }

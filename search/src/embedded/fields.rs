@@ -63,18 +63,18 @@ fn tag(buffer: &mut String, kind: char, id: Uuid) -> &str {
     buffer
 }
 
-pub fn id_term(room: Uuid, seq: u64) -> Term {
+pub(crate) fn id_term(room: Uuid, seq: u64) -> Term {
     Term::from_field_text(TAGS, &document_id(room, seq))
 }
 
-pub fn room_term(room: Uuid) -> Term {
+pub(crate) fn room_term(room: Uuid) -> Term {
     Term::from_field_text(TAGS, tag(&mut String::new(), '#', room))
 }
 
-pub fn author_term(author: Uuid) -> Term {
+pub(crate) fn author_term(author: Uuid) -> Term {
     Term::from_field_text(TAGS, tag(&mut String::new(), '@', author))
 }
 
-pub fn has_term(has: Has) -> Term {
+pub(crate) fn has_term(has: Has) -> Term {
     Term::from_field_text(TAGS, has.name())
 }

@@ -81,7 +81,7 @@ pub fn newest(searcher: &Searcher, lookup: &Lookup, extra: &Condition) -> Result
 }
 
 /// Whether any document, deleted or not, lacks the term.
-pub fn any_lacks(searcher: &Searcher, term: &str) -> Result<bool> {
+pub(crate) fn any_lacks(searcher: &Searcher, term: &str) -> Result<bool> {
     Ok(searcher.doc_freq(&token(term))? < searcher.segment_readers().iter().map(|segment| u64::from(segment.max_doc())).sum())
 }
 

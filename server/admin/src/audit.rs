@@ -17,7 +17,7 @@ pub struct Entry {
 
 impl Entry {
     /// `None` for commands that only show status. Any other command is recorded, including one added later.
-    pub async fn for_command(handler: &AdminHandler, command: &AdminCommand) -> Option<Self> {
+    pub(crate) async fn for_command(handler: &AdminHandler, command: &AdminCommand) -> Option<Self> {
         let action = match command {
             AdminCommand::ListUsers { .. }
             | AdminCommand::ListRoomsPage { .. }

@@ -25,7 +25,7 @@ pub struct Port {
 /// Body of `GET` and `PUT /log`.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct LogLevel {
+pub(crate) struct LogLevel {
     pub level: String,
 }
 

@@ -5,10 +5,10 @@ use schema::limits::{NAME_CHARS_MAX, PASSWORD_BYTES_MAX, PASSWORD_BYTES_MIN, USE
 use crate::{Error, unicode};
 
 const STATUS_CHARS_MAX: usize = 140;
-pub const USERNAME_BYTES_MIN: usize = 2;
+pub(crate) const USERNAME_BYTES_MIN: usize = 2;
 /// The allowed first and subsequent characters of a username. Other letters are excluded to prevent look-alike names.
-pub const FIRST_CHARS: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
-pub const ALLOWED_CHARS: &[u8] = b"-.0123456789_abcdefghijklmnopqrstuvwxyz";
+pub(crate) const FIRST_CHARS: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
+pub(crate) const ALLOWED_CHARS: &[u8] = b"-.0123456789_abcdefghijklmnopqrstuvwxyz";
 
 /// A username has Latin letters, digits, `.`, `-` and `_`, and starts with a letter or digit. Case is preserved but not significant.
 pub fn check_username(name: &str) -> Result<(), Error> {
@@ -22,7 +22,7 @@ pub fn check_username(name: &str) -> Result<(), Error> {
     Ok(())
 }
 
-pub fn check_password(name: &str, password: &str) -> Result<(), Error> {
+pub(crate) fn check_password(name: &str, password: &str) -> Result<(), Error> {
     if password.len() < PASSWORD_BYTES_MIN {
         return rule(format!("password must have at least {PASSWORD_BYTES_MIN} characters"));
     }
@@ -36,12 +36,12 @@ pub fn check_password(name: &str, password: &str) -> Result<(), Error> {
 }
 
 /// A password fits if any of its normal forms does. Canonical normalisation at most triples the length.
-pub fn is_password_too_long(password: &str) -> bool {
+pub(crate) fn is_password_too_long(password: &str) -> bool {
     password.len() > 3 * PASSWORD_BYTES_MAX || unicode::password_forms(password).iter().all(|form| form.len() > PASSWORD_BYTES_MAX)
 }
 
 /// Returns the trimmed text. Tag characters are allowed, because some flag emoji consist of them.
-pub fn check_status_text(text: &str) -> Result<String, Error> {
+pub(crate) fn check_status_text(text: &str) -> Result<String, Error> {
     let text = text.trim();
     if text.chars().count() > STATUS_CHARS_MAX {
         return rule(format!("status text must have at most {STATUS_CHARS_MAX} characters"));
@@ -65,13 +65,13 @@ pub fn check_display(display: &str) -> Result<String, Error> {
 }
 
 /// Removes deceptive characters from a label and truncates it to `NAME_CHARS_MAX`.
-pub fn clean_label(label: &str) -> String {
+pub(crate) fn clean_label(label: &str) -> String {
     let clean: String = label.chars().filter(|c| !is_deceptive_char(*c)).take(NAME_CHARS_MAX).collect();
     clean.trim().to_owned()
 }
 
 /// Whether `c` is a control character, direction mark or override, zero-width character, line separator, tag or byte-order mark.
-pub fn is_deceptive_char(c: char) -> bool {
+pub(crate) fn is_deceptive_char(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{00AD}' | '\u{061C}' | '\u{180E}' | '\u{200B}' | '\u{200E}' | '\u{200F}' | '\u{2028}'..='\u{202E}')
         || matches!(c, '\u{2060}'..='\u{206F}' | '\u{FEFF}' | '\u{FFF9}'..='\u{FFFB}' | '\u{E0000}'..='\u{E007F}')

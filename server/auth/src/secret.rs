@@ -13,7 +13,7 @@ pub fn generate() -> Result<String, Error> {
 }
 
 /// A URL-safe secret that starts with the id under which its hash is stored.
-pub fn generate_scoped(prefix: &str, scope: Uuid) -> Result<String, Error> {
+pub(crate) fn generate_scoped(prefix: &str, scope: Uuid) -> Result<String, Error> {
     Ok(format!("{prefix}{}", URL_SAFE_NO_PAD.encode([scope.as_bytes().as_slice(), &salt()?].concat())))
 }
 

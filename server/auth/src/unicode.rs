@@ -10,7 +10,7 @@ pub fn nfc(text: &str) -> Cow<'_, str> {
 }
 
 /// The distinct forms in which a password may have been hashed. New hashes use NFC; older ones use the form that was typed.
-pub fn password_forms(password: &str) -> Vec<String> {
+pub(crate) fn password_forms(password: &str) -> Vec<String> {
     let nfd = DecomposingNormalizerBorrowed::new_nfd().normalize(password);
     let mut forms = vec![nfc(password).into_owned()];
     for form in [nfd.into_owned(), password.to_owned()] {

@@ -50,7 +50,7 @@ impl Destination {
         }
     }
 
-    pub async fn put_store_files(&self, from: &Path) -> io::Result<()> {
+    pub(crate) async fn put_store_files(&self, from: &Path) -> io::Result<()> {
         for name in STORE_FILES {
             match self {
                 Self::Directory(..) => {}
@@ -65,7 +65,7 @@ impl Destination {
     }
 
     /// Takes file objects over from the previous backup, and returns those for which that worked.
-    pub async fn reuse(&self, previous: &Location, objects: Vec<(String, Checksum)>) -> io::Result<Vec<(String, Checksum)>> {
+    pub(crate) async fn reuse(&self, previous: &Location, objects: Vec<(String, Checksum)>) -> io::Result<Vec<(String, Checksum)>> {
         let mut reused = Vec::new();
         match (self, previous) {
             (Self::Directory(to, _), Location::Path(from)) => {
@@ -100,7 +100,7 @@ impl Destination {
 }
 
 /// The index of the backup that `to` may reuse files from. It is empty for a backup of an earlier release.
-pub async fn previous_index(to: &Location, previous: &Location, s3: &config::Backup) -> anyhow::Result<Index> {
+pub(crate) async fn previous_index(to: &Location, previous: &Location, s3: &config::Backup) -> anyhow::Result<Index> {
     let index = match (to, previous) {
         (Location::Path(_), Location::Path(path)) if path.is_dir() => Index::read(&open_directory(path, 0)?, "").await,
         (Location::Bucket { name: own, .. }, Location::Bucket { name, prefix }) if own == name => {

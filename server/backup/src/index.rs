@@ -61,6 +61,6 @@ impl Index {
     }
 }
 
-pub fn manifest_line(json: &[u8]) -> String {
+pub(crate) fn manifest_line(json: &[u8]) -> String {
     format!("files {:08x}", crc32fast::hash(json))
 }

@@ -68,7 +68,7 @@ impl Staging {
     }
 
     /// Removes what killed processes have left, because no erasure would reach it.
-    pub fn remove_abandoned(data_dir: &Path) {
+    pub(crate) fn remove_abandoned(data_dir: &Path) {
         for entry in std::fs::read_dir(data_dir).into_iter().flatten().flatten() {
             let is_staging = entry.file_name().to_string_lossy().starts_with(STAGING_PREFIX) && entry.path().join("backup").exists();
             if is_staging && Lock::take(&entry.path()).is_ok() {

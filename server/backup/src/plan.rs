@@ -62,7 +62,7 @@ impl Plan {
     }
 
     /// Adds the parts that the storage lists for the opaque files. Returns those that have none, as an empty file or a new upload has.
-    pub async fn add_listed(&mut self, storage: &Storage) -> std::io::Result<BTreeSet<Uuid>> {
+    pub(crate) async fn add_listed(&mut self, storage: &Storage) -> std::io::Result<BTreeSet<Uuid>> {
         let mut unlisted = self.opaque.clone();
         if !unlisted.is_empty() {
             for name in storage.parts().await?.into_iter().filter(|name| self.opaque.contains(&name.file)) {

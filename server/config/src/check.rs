@@ -189,7 +189,7 @@ fn reject_if(is_invalid: bool, key: &str, problem: &str) -> Result<(), Problem> 
 }
 
 /// Whether the address has the form `host:port`.
-pub fn has_port(address: &str) -> bool {
+pub(crate) fn has_port(address: &str) -> bool {
     address.rsplit_once(':').is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok())
 }
 

@@ -6,8 +6,8 @@ use bytes::BufMut;
 use schema::CloseCode;
 
 /// The longest client frame header: 2 bytes, 8 of length and 4 of mask.
-pub const HEAD_BYTES_MAX: usize = 14;
-pub const CONTROL_BYTES_MAX: usize = 125;
+pub(crate) const HEAD_BYTES_MAX: usize = 14;
+pub(crate) const CONTROL_BYTES_MAX: usize = 125;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -137,7 +137,7 @@ pub fn frame_bytes(payload_bytes: usize) -> usize {
 }
 
 /// Appends a close frame. The reason is truncated to fit, at a character boundary.
-pub fn write_close(out: &mut impl BufMut, code: u16, reason: &str) {
+pub(crate) fn write_close(out: &mut impl BufMut, code: u16, reason: &str) {
     let mut body = Vec::with_capacity(CONTROL_BYTES_MAX);
     body.put_u16(code);
     body.put_slice(&reason.as_bytes()[..reason.floor_char_boundary(CONTROL_BYTES_MAX - 2)]);
@@ -145,7 +145,7 @@ pub fn write_close(out: &mut impl BufMut, code: u16, reason: &str) {
 }
 
 /// Returns the code in a close frame's body, or `None` if the body is empty.
-pub fn read_close(body: &[u8]) -> Result<Option<u16>, Violation> {
+pub(crate) fn read_close(body: &[u8]) -> Result<Option<u16>, Violation> {
     let [high, low, reason @ ..] = body else {
         return if body.is_empty() { Ok(None) } else { Err(Violation::Protocol("close frame has a truncated status code")) };
     };

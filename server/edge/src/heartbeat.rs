@@ -8,7 +8,7 @@
 pub struct Tick(pub u32);
 
 impl Tick {
-    pub const MS: u32 = 32;
+    pub(crate) const MS: u32 = 32;
 
     pub fn from_ms(ms: u64) -> Self {
         Self((ms / u64::from(Self::MS)) as u32)
@@ -29,7 +29,7 @@ pub struct Timer {
 const SLOTS: u32 = 2048;
 
 #[derive(Debug)]
-pub struct Wheel {
+pub(crate) struct Wheel {
     slots: Vec<Vec<Timer>>,
     /// All timers up to this tick have fired.
     fired_until: Tick,

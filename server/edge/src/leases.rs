@@ -45,7 +45,7 @@ struct Term {
 }
 
 #[derive(Debug, Default)]
-pub struct Leases {
+pub(crate) struct Leases {
     keys: HashMap<IntegrationId, KeyNumber>,
     revoked: HashSet<KeyNumber>,
     /// By connection index. Only leases that expire have an entry.

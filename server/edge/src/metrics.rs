@@ -4,7 +4,7 @@ use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use schema::CloseCode;
 
 #[derive(Clone)]
-pub struct WorkerMetrics {
+pub(crate) struct WorkerMetrics {
     pub connections: Gauge,
     pub bytes_in: Counter,
     pub bytes_out: Counter,
@@ -110,7 +110,7 @@ impl WorkerMetrics {
 
 /// Counts accepted connections, and rejected ones by reason.
 #[derive(Clone)]
-pub struct ListenerMetrics {
+pub(crate) struct ListenerMetrics {
     pub accepted: Counter,
     pub handshakes: Counter,
     pub refused_rate: Counter,

@@ -103,7 +103,7 @@ impl Outbox {
     pub fn frames(&self) -> usize {
         self.frames
     }
-    pub fn has_bytes(&self) -> bool {
+    pub(crate) fn has_bytes(&self) -> bool {
         !self.chunks.is_empty()
     }
     /// Returns whether nothing is queued or withheld.
@@ -180,7 +180,7 @@ impl Outbox {
     }
 
     /// Queues a chunk whose first `written` bytes have been sent, regardless of the limits.
-    pub fn push_partial(&mut self, chunk: Chunk, written: usize) {
+    pub(crate) fn push_partial(&mut self, chunk: Chunk, written: usize) {
         debug_assert!(self.chunks.is_empty() && written < chunk.bytes.len());
         self.append(chunk);
         self.bytes -= written;
@@ -189,7 +189,7 @@ impl Outbox {
 
     /// Queues the initial sync before the held output. Held events up to a room's `synced_head` are dropped, because the sync covers them.
     /// They exist if the connection was subscribed before this sync, as when the session owner has just changed.
-    pub fn push_initial_sync(&mut self, sync: Chunk, synced_head: impl Fn(u32) -> u64) {
+    pub(crate) fn push_initial_sync(&mut self, sync: Chunk, synced_head: impl Fn(u32) -> u64) {
         debug_assert!(self.held && self.written == 0);
         self.retain(|chunk| !matches!(chunk.class, Class::Durable { room, head } if head <= synced_head(room)));
         self.held = false;
@@ -223,17 +223,17 @@ impl Outbox {
         }
     }
 
-    pub fn is_pulling(&self, room: u32) -> bool {
+    pub(crate) fn is_pulling(&self, room: u32) -> bool {
         self.pulls.contains_key(&room)
     }
 
     /// Resumes delivery for a room whose subscription has restarted.
-    pub fn end_pull(&mut self, room: u32) {
+    pub(crate) fn end_pull(&mut self, room: u32) {
         self.pulls.remove(&room);
     }
 
     /// Forgets a room that the connection has left, because its number may soon be reused.
-    pub fn leave_room(&mut self, room: u32) {
+    pub(crate) fn leave_room(&mut self, room: u32) {
         self.end_pull(room);
         for chunk in &mut self.chunks {
             if matches!(chunk.class, Class::Durable { room: of, .. } if of == room) {

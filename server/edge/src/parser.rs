@@ -120,25 +120,25 @@ impl Parser {
         self.partial.as_ref().and_then(|partial| partial.since)
     }
     /// Restarts the timeout of incomplete input after the worker has paused reading.
-    pub fn restart_clock(&mut self, now: Tick) {
+    pub(crate) fn restart_clock(&mut self, now: Tick) {
         if let Some(since) = self.partial.as_mut().and_then(|partial| partial.since.as_mut()) {
             *since = now;
         }
     }
     /// Buffers bytes without parsing them.
-    pub fn stash(&mut self, rest: &[u8]) {
+    pub(crate) fn stash(&mut self, rest: &[u8]) {
         // Reading pauses here, so the next step may be far off.
         self.clear_consumed();
         if !rest.is_empty() {
             self.partial.get_or_insert_default().stash.extend_from_slice(rest);
         }
     }
-    pub fn take_stash(&mut self) -> Vec<u8> {
+    pub(crate) fn take_stash(&mut self) -> Vec<u8> {
         let stash = self.partial.as_mut().map(|partial| std::mem::take(&mut partial.stash)).unwrap_or_default();
         self.free_if_empty();
         stash
     }
-    pub fn has_stash(&self) -> bool {
+    pub(crate) fn has_stash(&self) -> bool {
         self.partial.as_ref().is_some_and(|partial| !partial.stash.is_empty())
     }
     /// Buffered bytes of the current data message.

@@ -15,7 +15,7 @@ const WORD_BITS: usize = u64::BITS as usize;
 const WORDS: usize = 8;
 
 #[derive(Debug, Default)]
-pub struct ReadWindow {
+pub(crate) struct ReadWindow {
     window_us: u64,
     period: u64,
     /// A bit per connection that sent in this period. Connections may share a bit.

@@ -42,7 +42,7 @@ pub fn problem(code: ErrorCode, detail: Option<&str>, request: &RequestId) -> Re
 }
 
 /// Sends 503 on a connection that has not been read, with a single non-blocking write.
-pub fn reject_unread(socket: TcpStream) {
+pub(crate) fn reject_unread(socket: TcpStream) {
     let body = problem_json(ErrorCode::TooManyConnections, None, None);
     let head = format!(
         "HTTP/1.1 503 Service Unavailable\r\nretry-after: {}\r\ncontent-type: application/problem+json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",

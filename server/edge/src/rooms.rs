@@ -77,13 +77,13 @@ pub struct Subscriber(u32);
 impl Subscriber {
     /// Invariant: at least one of `MEMBER` and `VIEWER` is set.
     pub const MEMBER: u32 = 1 << 31;
-    pub const VIEWER: u32 = 1 << 30;
+    pub(crate) const VIEWER: u32 = 1 << 30;
     /// The viewer presented a viewer token.
     pub const TOKEN: u32 = 1 << 29;
     /// The connection has sent `show`.
-    pub const FOCUSED: u32 = 1 << 28;
+    pub(crate) const FOCUSED: u32 = 1 << 28;
     /// Its last `show` listed this room.
-    pub const SHOWN: u32 = 1 << 27;
+    pub(crate) const SHOWN: u32 = 1 << 27;
 
     pub fn index(self) -> u32 {
         self.0 & (Self::SHOWN - 1)
@@ -179,7 +179,7 @@ impl Rooms {
     }
 
     /// Called after an unknown number of events were dropped, so that each room's next event is not checked for a gap.
-    pub fn reset_heads(&mut self) {
+    pub(crate) fn reset_heads(&mut self) {
         self.rooms.iter_mut().for_each(|room| room.head = 0);
     }
 

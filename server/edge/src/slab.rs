@@ -98,15 +98,15 @@ impl Entry {
         }
     }
     /// Returns whether the connection's phase allows it to receive room events. This does not check room membership.
-    pub fn accepts_events(&self) -> bool {
+    pub(crate) fn accepts_events(&self) -> bool {
         matches!(self.phase, Phase::Syncing | Phase::Live)
     }
     /// Returns whether the client expects the server to send the heartbeats.
-    pub fn gets_heartbeats(&self) -> bool {
+    pub(crate) fn gets_heartbeats(&self) -> bool {
         u16::from(self.level) >= HEARTBEAT_LEVEL
     }
     /// Restarts the connection's silence.
-    pub fn mark_active(&mut self, now: Tick) {
+    pub(crate) fn mark_active(&mut self, now: Tick) {
         self.last_activity = now;
         self.awaits_response = false;
     }
@@ -141,7 +141,7 @@ impl Slab {
     }
 
     /// Returns the number of entries in use.
-    pub fn occupied(&self) -> u32 {
+    pub(crate) fn occupied(&self) -> u32 {
         (self.entries.len() - self.free.len()) as u32
     }
     /// Frees an entry and returns its client, or `None` if it was already free.
@@ -170,10 +170,10 @@ impl Slab {
         let entry = self.entries.get(connection.index as usize)?;
         (entry.generation == connection.generation && entry.phase < Phase::Closing).then_some(connection.index)
     }
-    pub fn get_for_timer(&mut self, timer: Timer) -> Option<&mut Entry> {
+    pub(crate) fn get_for_timer(&mut self, timer: Timer) -> Option<&mut Entry> {
         self.get(timer.index).filter(|entry| entry.generation == timer.generation)
     }
-    pub fn index_count(&self) -> u32 {
+    pub(crate) fn index_count(&self) -> u32 {
         self.entries.len() as u32
     }
 }

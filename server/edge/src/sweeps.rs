@@ -12,7 +12,7 @@ const SWEEPS_PER_INTERVAL: u32 = 24;
 const SWEEP_TICKS_MAX: u32 = 64;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Sweeps {
+pub(crate) struct Sweeps {
     idle_ms: u32,
     answer_ms: u32,
     period_ticks: u32,

@@ -22,7 +22,7 @@ pub struct Pace(RateLimiter);
 
 impl Pace {
     /// The earliest time of the next write.
-    pub fn next_write_ms(self, tick_ms: u64) -> u64 {
+    pub(crate) fn next_write_ms(self, tick_ms: u64) -> u64 {
         self.0.idle_at().saturating_sub((BURST - 1) * tick_ms)
     }
 

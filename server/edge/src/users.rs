@@ -61,7 +61,7 @@ impl Users {
     }
 
     /// Registers an authenticated connection. At the user's limit, returns the longest-idle connection, which must be closed.
-    pub fn add_connection(&self, user: UserId, connection: ConnectionId, now_ms: u64) -> Option<ConnectionId> {
+    pub(crate) fn add_connection(&self, user: UserId, connection: ConnectionId, now_ms: u64) -> Option<ConnectionId> {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
         let mut connections = entry.connections.take();
@@ -73,7 +73,7 @@ impl Users {
         replaced
     }
 
-    pub fn remove_connection(&self, user: UserId, connection: ConnectionId, now_ms: u64) {
+    pub(crate) fn remove_connection(&self, user: UserId, connection: ConnectionId, now_ms: u64) {
         let mut shard = self.shard(user).lock();
         let Some(entry) = shard.users.get_mut(&user) else { return };
         let mut connections = entry.connections.take();

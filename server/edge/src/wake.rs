@@ -9,7 +9,7 @@ use mio::{Events, Poll, Token, Waker};
 use parking_lot::{Condvar, Mutex};
 
 /// The waker's token. A connection's token is its index in the slab.
-pub const WAKE: Token = Token(usize::MAX);
+pub(crate) const WAKE: Token = Token(usize::MAX);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {

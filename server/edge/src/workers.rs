@@ -37,7 +37,7 @@ pub enum WorkerMode {
 
 /// A socket after its handshake.
 #[derive(Debug)]
-pub struct NewConnection {
+pub(crate) struct NewConnection {
     pub socket: TcpStream,
     pub tls: Option<Box<Session>>,
     pub format: Format,

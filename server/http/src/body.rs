@@ -22,7 +22,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone)]
-pub struct SharedBody(Arc<Shared>);
+pub(crate) struct SharedBody(Arc<Shared>);
 
 struct Shared {
     body: Mutex<Body>,

@@ -9,7 +9,7 @@ const RESPONSE_HEADERS: &str = "retry-after, ratelimit, ratelimit-policy, x-requ
     content-range, accept-ranges, content-disposition, upload-offset, upload-length, upload-expires, tus-resumable, tus-version, *";
 
 /// tus clients discover the server's features with an `OPTIONS` request that is not a preflight.
-pub fn is_preflight(request: &Parts) -> bool {
+pub(crate) fn is_preflight(request: &Parts) -> bool {
     request.method == Method::OPTIONS
         && (request.headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD) || request.uri.path() != "/v1/uploads")
 }

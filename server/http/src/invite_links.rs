@@ -69,7 +69,7 @@ pub async fn revoke(
 
 /// Whether the creator may still grant the link's role. If not, the link is deleted, so that a later promotion does not
 /// revive a link that moderators believe is gone. Archiving the workspace, or a timeout, only suspends it.
-pub async fn retain_if_authorized(http: &Http, link: &InviteLink) -> Result<bool, Problem> {
+pub(crate) async fn retain_if_authorized(http: &Http, link: &InviteLink) -> Result<bool, Problem> {
     http.0.node.reader().read_barrier(link.workspace).await.map_err(code_of)?;
     let role = http.0.node.role(link.workspace, link.created_by).await?;
     let context = Context { kind: Some(RoomKind::Workspace), ..Context::member(role) };

@@ -84,7 +84,7 @@ fn has_type(request: &Request, media_type: &str) -> bool {
 }
 
 /// Reads a body within the limits that the route's handler applies.
-pub async fn read_for(route: &Route, body: axum::body::Body) -> Result<Bytes, Problem> {
+pub(crate) async fn read_for(route: &Route, body: axum::body::Body) -> Result<Bytes, Problem> {
     if BATCH_ROUTES.contains(&route.name) { read_batch(body).await } else { read_single(body).await }
 }
 

@@ -21,7 +21,7 @@ use super::{Demand, Http, Peer, Problem, WorkLimits};
 const VIEWER_DOWNLOADS: (u32, u32) = (3_000, 1_000);
 
 /// The budgets of the classes that have no configuration keys of their own, except those of `WorkLimits`.
-pub struct Rates {
+pub(crate) struct Rates {
     classes: HashMap<Rate, Users>,
     viewer_downloads: Users,
     started: Instant,
@@ -45,25 +45,25 @@ impl Rates {
 }
 
 /// Raising the event rate raises every class in proportion, so that one key lifts all limits for a load test.
-pub fn scale_of(events_per_minute: u32) -> u32 {
+pub(crate) fn scale_of(events_per_minute: u32) -> u32 {
     events_per_minute.div_ceil(Limits::default().user_events_per_minute).max(1)
 }
 
-pub fn budget_of((per_minute, burst): (u32, u32), scale: u32) -> Users {
+pub(crate) fn budget_of((per_minute, burst): (u32, u32), scale: u32) -> Users {
     let user_events_per_minute = per_minute.saturating_mul(scale);
     let user_events_burst = burst.saturating_mul(scale);
     Users::new(&Limits { user_events_per_minute, user_events_burst, ..Limits::default() })
 }
 
 /// The user whose turn the request must wait for. An API key has none, even when it acts as a user.
-pub fn demand_of(http: &Http, request: &Request) -> Option<(UserId, Demand)> {
+pub(crate) fn demand_of(http: &Http, request: &Request) -> Option<(UserId, Demand)> {
     let demand = Demand::of(route_of(request)?, crate::files::deadline(request).is_some())?;
     let who = http.0.auth.tokens.check(bearer(request.headers())?).ok()?;
     Some((who.user, demand))
 }
 
 /// The router answers `HEAD` with the `GET` handler unless the path has its own.
-pub fn route_of(request: &Request) -> Option<&'static Route> {
+pub(crate) fn route_of(request: &Request) -> Option<&'static Route> {
     static BY_PATH: LazyLock<HashMap<&str, Vec<&Route>>> = LazyLock::new(|| {
         let mut by_path = HashMap::<_, Vec<_>>::new();
         ROUTES.iter().for_each(|route| by_path.entry(route.path).or_default().push(route));

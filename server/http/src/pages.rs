@@ -23,7 +23,7 @@ const HASHED: &str = "assets";
 const NO_CLIENT: &str = "no web client is available: build it with `npm --prefix web ci && npm --prefix web run build` \
     and set node.web_dir to web/app/dist, or use a release build, which embeds it";
 
-pub enum Pages {
+pub(crate) enum Pages {
     Embedded(Embedded),
     Directory(PathBuf),
 }

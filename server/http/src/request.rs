@@ -65,7 +65,7 @@ pub struct Params<T>(pub T);
 
 /// The parameters of a path with external ids, after those were resolved: one value, or an array of several.
 #[derive(Clone)]
-pub struct ResolvedParams(pub serde_json::Value);
+pub(crate) struct ResolvedParams(pub serde_json::Value);
 
 impl<T: DeserializeOwned + Send> FromRequestParts<Http> for Params<T> {
     type Rejection = Problem;
@@ -194,7 +194,7 @@ impl List {
     }
 }
 
-pub fn page_limit(limit: Option<usize>) -> Result<usize, Problem> {
+pub(crate) fn page_limit(limit: Option<usize>) -> Result<usize, Problem> {
     match limit.unwrap_or(limits::PAGE_DEFAULT) {
         limit if (1..=limits::PAGE_MAX).contains(&limit) => Ok(limit),
         _ => Err(Problem::new(ErrorCode::BadRequest, format!("`limit` must be between 1 and {}", limits::PAGE_MAX))),

@@ -29,7 +29,7 @@ pub struct ViewerQuery {
 }
 
 /// Permits a member the action, and a signed-in viewer whom the room admits. `token` is a viewer token.
-pub async fn permit_reader(http: &Http, user: UserId, room: RoomId, action: Action, token: Option<&str>) -> Result<(), Problem> {
+pub(crate) async fn permit_reader(http: &Http, user: UserId, room: RoomId, action: Action, token: Option<&str>) -> Result<(), Problem> {
     let as_member = http.permit(user, room, action).await;
     let is_stranger = as_member.as_ref().is_err_and(|problem| problem.code == ErrorCode::NotFound);
     let Some(viewers) = http.enabled::<Arc<Viewers>>().filter(|_| is_stranger) else { return as_member };

@@ -25,7 +25,7 @@ pub fn start(cx: &Wiring<'_>) -> anyhow::Result<(Arc<OidcProviders>, Arc<JwtIssu
     Ok((providers, issuers))
 }
 
-pub fn register_data(cx: &mut Wiring<'_>, auth: &Auth, moderation: &Moderation) {
+pub(crate) fn register_data(cx: &mut Wiring<'_>, auth: &Auth, moderation: &Moderation) {
     cx.personal_data.push(Arc::new(SignInData {
         accounts: auth.accounts.clone(),
         sign_in: auth.sign_in.clone(),

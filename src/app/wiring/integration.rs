@@ -73,7 +73,7 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
 }
 
 /// Refuses the tokens that a revoked API key issued, and closes their connections.
-pub fn enforce_key_revocations(cx: &mut Wiring<'_>, keys: &ApiKeys, tokens: Arc<Tokens>, queues: Vec<WorkerQueue>) {
+pub(crate) fn enforce_key_revocations(cx: &mut Wiring<'_>, keys: &ApiKeys, tokens: Arc<Tokens>, queues: Vec<WorkerQueue>) {
     let on_revoked = move |key| {
         tokens.apply_key_revocation(key);
         queues.iter().for_each(|queue| queue.push(WorkerCommand::RevokeKey(key)));

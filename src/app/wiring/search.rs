@@ -45,7 +45,7 @@ fn configured(cx: &Wiring<'_>) -> Search {
     Search::opensearch_with_policy(host, cx.outbound.trusted().clone(), opensearch_config(&config), config.index_policy())
 }
 
-pub fn opensearch_config(config: &hubbub_config::Search) -> OpenSearchConfig {
+pub(crate) fn opensearch_config(config: &hubbub_config::Search) -> OpenSearchConfig {
     OpenSearchConfig {
         url: config.opensearch_url.clone(),
         index: config.opensearch_index.clone(),

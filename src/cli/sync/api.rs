@@ -31,7 +31,7 @@ pub struct Login {
 
 #[derive(Debug, thiserror::Error)]
 #[error("{detail}")]
-pub struct ApiError {
+pub(crate) struct ApiError {
     /// `None` if no complete response arrived.
     pub status: Option<StatusCode>,
     code: String,
@@ -63,7 +63,7 @@ pub fn has_code(error: &anyhow::Error, code: ErrorCode) -> bool {
 }
 
 /// Whether requests for other files may fail too.
-pub fn is_outage(error: &anyhow::Error) -> bool {
+pub(crate) fn is_outage(error: &anyhow::Error) -> bool {
     error.downcast_ref::<ApiError>().is_some_and(|error| error.is_temporary() || error.is_signed_out())
 }
 
@@ -111,7 +111,7 @@ impl Api {
     }
 
     /// Saves the tokens at once, because the previous refresh token no longer works.
-    pub async fn obtain_tokens(&mut self, request: RequestBuilder) -> anyhow::Result<()> {
+    pub(crate) async fn obtain_tokens(&mut self, request: RequestBuilder) -> anyhow::Result<()> {
         let response = with_retries(request.header("hubbub-client", "native")).await?;
         let tokens = response.json::<Tokens>().await.map_err(ApiError::from)?;
         (self.login.access, self.login.refresh) = (tokens.access, tokens.refresh);

@@ -59,7 +59,7 @@ impl Directory {
     }
 
     /// Fails if the path no longer leads to the directory that was opened.
-    pub fn check_present(&self) -> anyhow::Result<()> {
+    pub(crate) fn check_present(&self) -> anyhow::Result<()> {
         let both = self.lock.metadata().ok().zip(fs::metadata(self.root.join(own("lock"))).ok());
         let is_same = both.is_some_and(|(held, found)| (held.dev(), held.ino()) == (found.dev(), found.ino()));
         ensure!(is_same, "{} was moved, deleted or unmounted; syncing stopped", self.root.display());
@@ -89,7 +89,7 @@ impl Directory {
     }
 
     /// An empty file that replaces any earlier partial download.
-    pub fn start_download(&self) -> io::Result<(PathBuf, File)> {
+    pub(crate) fn start_download(&self) -> io::Result<(PathBuf, File)> {
         let path = own("tmp/download");
         let _ = fs::remove_file(self.root.join(&path));
         File::create_new(self.root.join(&path)).map(|file| (path, file))
@@ -125,7 +125,7 @@ impl Directory {
     }
 
     /// Removes a directory tree that holds only files such as `.DS_Store`, which go to the trash. Leaves anything else alone.
-    pub fn clear_abandoned(&self, path: &Path, started_ms: u64) -> anyhow::Result<()> {
+    pub(crate) fn clear_abandoned(&self, path: &Path, started_ms: u64) -> anyhow::Result<()> {
         self.create_parents(path)?;
         let mut pending = vec![path.to_owned()];
         let mut directories = Vec::new();
@@ -146,7 +146,7 @@ impl Directory {
         Ok(directories.iter().rev().try_for_each(|directory| fs::remove_dir(self.root.join(directory)))?)
     }
 
-    pub fn remove_empty_parents(&self, path: &Path) {
+    pub(crate) fn remove_empty_parents(&self, path: &Path) {
         for parent in path.ancestors().skip(1) {
             if parent.as_os_str().is_empty() || fs::remove_dir(self.root.join(parent)).is_err() {
                 break;
@@ -155,7 +155,7 @@ impl Directory {
     }
 
     /// Moves the file into the trash directory of the pass that started at `started_ms`, and returns its new path.
-    pub fn trash(&self, path: &Path, started_ms: u64) -> anyhow::Result<PathBuf> {
+    pub(crate) fn trash(&self, path: &Path, started_ms: u64) -> anyhow::Result<PathBuf> {
         self.create_parents(path)?;
         let trashed = own(&format!("trash/{started_ms}")).join(path);
         self.rename(path, &trashed)?;
@@ -163,14 +163,14 @@ impl Directory {
     }
 
     /// Keeps one copy a day of a file whose earlier versions are in the room. After a failure, the copy stays where it is.
-    pub fn thin_trash(&self, trashed: &Path, path: &Path) {
+    pub(crate) fn thin_trash(&self, trashed: &Path, path: &Path) {
         let daily = own(&format!("trash/{}", now_ms() / DAY_MS * DAY_MS)).join(path);
         if self.create_parents(&daily).is_ok() && fs::rename(self.root.join(trashed), self.root.join(daily)).is_ok() {
             self.remove_empty_parents(trashed);
         }
     }
 
-    pub fn expire_trash(&self) -> anyhow::Result<()> {
+    pub(crate) fn expire_trash(&self) -> anyhow::Result<()> {
         let trash = self.root.join(own("trash"));
         ensure_directory(&trash, 0o700)?;
         for entry in fs::read_dir(trash)? {

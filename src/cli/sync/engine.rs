@@ -58,7 +58,7 @@ pub struct Pass {
     outages: usize,
 }
 
-pub fn conflict_name(path: &str, id: impl ToString) -> String {
+pub(crate) fn conflict_name(path: &str, id: impl ToString) -> String {
     with_suffix(path, &format!(" (conflict {:.8})", id.to_string()))
 }
 
@@ -93,7 +93,7 @@ impl Engine {
     }
 
     /// Fails if a file was created at the path since the scan. Only another scan tells it from a name that differs in case.
-    pub fn check_absent(&self, path: &str, pass: &Pass) -> anyhow::Result<()> {
+    pub(crate) fn check_absent(&self, path: &str, pass: &Pass) -> anyhow::Result<()> {
         self.directory.check_present()?;
         let exists = self.directory.root.join(pass.local.locate(path)).is_file() && self.scan()?.files.contains_key(path);
         if exists { Err(Changed.into()) } else { Ok(()) }

@@ -40,17 +40,17 @@ impl Ignore {
     }
 
     /// Disregards the path's parents.
-    pub fn excludes_entry(&self, path: &str, is_directory: bool) -> bool {
+    pub(crate) fn excludes_entry(&self, path: &str, is_directory: bool) -> bool {
         is_always_ignored(file_name(path)) || self.rules.excludes(path, is_directory)
     }
 
-    pub fn excludes_file(&self, path: &str) -> bool {
+    pub(crate) fn excludes_file(&self, path: &str) -> bool {
         self.excludes_entry(path, false) || parents(path).any(|parent| self.excludes_entry(parent, true))
     }
 }
 
 /// Whether a file manager created the file, for view settings, thumbnails, an icon or a resource fork.
-pub fn is_desktop_file(name: &str) -> bool {
+pub(crate) fn is_desktop_file(name: &str) -> bool {
     name.starts_with("._") || [".ds_store", "thumbs.db", "desktop.ini", "icon\r"].iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 

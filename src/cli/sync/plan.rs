@@ -45,7 +45,7 @@ pub fn decide(hash: Option<&String>, synced: Option<&Synced>, remote: Option<Fil
 }
 
 /// Fails if the directory looks emptied. Renamed files count as present, and hidden ones do not, since `rm -r *` leaves them.
-pub fn check_deletions(
+pub(crate) fn check_deletions(
     steps: &[(Step, String)],
     synced: &BTreeMap<String, Synced>,
     hashes: &BTreeMap<String, String>,

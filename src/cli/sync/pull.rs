@@ -41,7 +41,7 @@ impl Engine {
         Ok(())
     }
 
-    pub async fn delete_local(&mut self, path: &str, pass: &mut Pass) -> anyhow::Result<()> {
+    pub(crate) async fn delete_local(&mut self, path: &str, pass: &mut Pass) -> anyhow::Result<()> {
         let local = &pass.local.files[path];
         local.stamp.verify(&self.directory.root.join(&local.location))?;
         let trashed = self.directory.trash(&local.location, pass.started_ms)?;

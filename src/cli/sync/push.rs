@@ -44,7 +44,7 @@ impl Engine {
         Ok(())
     }
 
-    pub async fn delete_remote(&mut self, path: &str, pass: &Pass) -> anyhow::Result<()> {
+    pub(crate) async fn delete_remote(&mut self, path: &str, pass: &Pass) -> anyhow::Result<()> {
         // Some editors save by deleting and recreating.
         self.check_absent(path, pass)?;
         self.add_version(path, None, Some(pass.remote[path].file)).await?;
@@ -53,7 +53,7 @@ impl Engine {
     }
 
     /// A room can have both `a` and `a/b`, but a disk cannot. The file gets a conflict name, the same one from every client.
-    pub async fn separate_files_from_directories(&mut self, pass: &mut Pass) -> anyhow::Result<()> {
+    pub(crate) async fn separate_files_from_directories(&mut self, pass: &mut Pass) -> anyhow::Result<()> {
         let directories = pass.remote.keys().map(String::as_str).flat_map(parents);
         let clashes: BTreeSet<String> = directories.filter(|path| pass.remote.contains_key(*path)).map(str::to_owned).collect();
         for path in clashes {
@@ -75,7 +75,7 @@ impl Engine {
     }
 
     /// Frees their quota. The server refuses to cancel an upload that did become a version.
-    pub async fn cancel_unused_uploads(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn cancel_unused_uploads(&mut self) -> anyhow::Result<()> {
         while let Some((_, file)) = self.state.uploads.pop_first() {
             let request = self.tus(Method::DELETE, Some(file));
             unless_refused(self.api.send(request).await)?;

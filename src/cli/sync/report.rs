@@ -46,7 +46,7 @@ impl Report {
         self.warnings = warnings;
     }
 
-    pub fn in_sync(&mut self, files: usize) {
+    pub(crate) fn in_sync(&mut self, files: usize) {
         if std::mem::take(&mut self.is_summary_due) {
             self.print(json!({ "event": "synced", "files": files }), format!("files in sync: {files}"));
             self.spinner = ProgressBar::new_spinner();

@@ -45,7 +45,7 @@ impl Stamp {
         self.changed.0 < now_s - RESOLUTION_S && !(now_s - RESOLUTION_S..=now_s + RESOLUTION_S).contains(&self.modified.0)
     }
 
-    pub fn was_written_within(&self, ms: u64) -> bool {
+    pub(crate) fn was_written_within(&self, ms: u64) -> bool {
         self.modified.0.saturating_mul(1000).saturating_add(self.modified.1 / 1_000_000).abs_diff(now_ms() as i64) < ms
     }
 

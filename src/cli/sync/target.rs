@@ -23,7 +23,7 @@ fn base_url(text: &str) -> anyhow::Result<String> {
 }
 
 /// Among rooms of the same name, the one that the directory is already synced with wins.
-pub fn find_room(rooms: &Rooms, wanted: &str, bound: Option<RoomId>) -> anyhow::Result<RoomId> {
+pub(crate) fn find_room(rooms: &Rooms, wanted: &str, bound: Option<RoomId>) -> anyhow::Result<RoomId> {
     let fold = |name: &str| name.trim_start_matches('#').to_lowercase();
     let id = wanted.parse::<RoomId>().ok();
     let name = fold(wanted);

@@ -13,7 +13,7 @@ const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 const FIRST_COMPARISON_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Compares at once, so it must be called before any time-driven work starts, and then regularly while the node has peers.
-pub fn compare_with_cluster(membership: Membership, node: Node) {
+pub(crate) fn compare_with_cluster(membership: Membership, node: Node) {
     let mut state = membership.watch();
     let has_peers = state.borrow().nodes.len() > 1;
     let pending_until = Instant::now() + if has_peers { FIRST_COMPARISON_TIMEOUT } else { Duration::ZERO };

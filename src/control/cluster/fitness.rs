@@ -79,7 +79,7 @@ pub async fn probe_store(membership: Membership, records: Arc<dyn Records>) {
 }
 
 /// Sends all clients to other nodes whenever this one becomes unfit, and refuses new ones until it is fit.
-pub async fn redirect_clients(membership: Membership, node: Node, listener: Weak<Listener>, workers: Weak<IoWorkers>) {
+pub(crate) async fn redirect_clients(membership: Membership, node: Node, listener: Weak<Listener>, workers: Weak<IoWorkers>) {
     let mut unfit = membership.watch_fitness();
     while let (Some(listener), Some(workers)) = (listener.upgrade(), workers.upgrade()) {
         let is_unfit = unfit.borrow_and_update().is_some();

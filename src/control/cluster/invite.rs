@@ -37,7 +37,7 @@ impl Invites {
     }
 
     /// Starts the member in `folder` by calling `start` with its join token. `own_address` is `None` if other nodes cannot reach it.
-    pub async fn start_member<F>(
+    pub(crate) async fn start_member<F>(
         &self,
         folder: &Path,
         own_address: Option<&str>,
@@ -89,7 +89,7 @@ impl Invites {
     }
 
     /// Keeps an unused join token and the members' addresses in the store while this node is the leader. Runs until it is dropped.
-    pub async fn publish_tokens(self, member: Arc<Member>) {
+    pub(crate) async fn publish_tokens(self, member: Arc<Member>) {
         let membership = member.membership();
         let mut current = None::<Token>;
         let mut published = None;

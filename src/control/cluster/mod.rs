@@ -27,7 +27,7 @@ use crate::storage::location::{CHOSEN_SLOTS, cluster_dir};
 
 pub use invite::Invites;
 
-pub const EMBEDDED_STORE_ERROR: &str = "a cluster needs a shared store, but this node uses the embedded store; run `hubbub store serve` and set store.backend to \
+pub(crate) const EMBEDDED_STORE_ERROR: &str = "a cluster needs a shared store, but this node uses the embedded store; run `hubbub store serve` and set store.backend to \
  \"remote\" on all nodes, or run a single node";
 
 /// Starts the cluster member. A new node joins with its configured token or the one in the store, or else founds a cluster. `slots` is the
@@ -106,7 +106,7 @@ pub(super) async fn start_without_slots(
 }
 
 /// Adds the cluster's health checks. A removed node is not ready; a node without a quorum keeps serving its slots.
-pub fn add_health_checks(member: &Arc<Member>, health: &Health) {
+pub(crate) fn add_health_checks(member: &Arc<Member>, health: &Health) {
     let removed = member.clone();
     let quorum = member.clone();
     health.ready_while("group", move || match removed.is_removed() {

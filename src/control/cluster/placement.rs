@@ -21,7 +21,7 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Returns the ring and the peers, which are connected unless the node is standalone.
-pub fn cluster_context(member: &Member, peers: Arc<Peers>, standalone: StandaloneReason) -> ClusterContext {
+pub(crate) fn cluster_context(member: &Member, peers: Arc<Peers>, standalone: StandaloneReason) -> ClusterContext {
     if standalone.is_none() {
         let mesh = member.chat_mesh(peers.clone());
         peers.set_transport(mesh.clone());
@@ -31,7 +31,7 @@ pub fn cluster_context(member: &Member, peers: Arc<Peers>, standalone: Standalon
 }
 
 /// Applies every table to the node from now on. `before` is the table that the node started with, or an older one.
-pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
+pub(crate) fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
     features::task::spawn(raise_stale_grants(member.clone(), node.env().records.clone()));
     // Each slot is in the channel at most once.
     let (prepared, prepared_rx) = mpsc::channel(usize::from(member.ring().slots()));
@@ -139,7 +139,7 @@ async fn raise_stale_grants(member: Arc<Member>, records: Arc<dyn Records>) {
 }
 
 /// Moves this node's slots to other nodes, if there are any, before shutdown. Returns whether all slots have moved.
-pub async fn drain_slots(member: &Member) -> bool {
+pub(crate) async fn drain_slots(member: &Member) -> bool {
     let membership = member.membership();
     let local = member.membership().node();
     // Another draining node takes no slots, but must learn that this node takes none either.

@@ -35,7 +35,7 @@ struct ScaleSpec {
 }
 
 #[derive(Clone)]
-pub struct StatefulSet {
+pub(crate) struct StatefulSet {
     url: String,
     hosts: String,
     credentials: PathBuf,

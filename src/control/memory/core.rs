@@ -89,7 +89,7 @@ impl Core {
 
 impl Level {
     /// Returns the number of request classes that are shed.
-    pub fn classes_shed(self) -> u8 {
+    pub(crate) fn classes_shed(self) -> u8 {
         (self as u8).saturating_sub(Level::NoSockets as u8)
     }
     pub fn accepts_sockets(self) -> bool {

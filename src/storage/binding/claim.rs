@@ -68,7 +68,7 @@ fn belongs_to(store: &StoreIdentity, cluster: ClusterId) -> bool {
 }
 
 /// Brings the addresses in the claim up to date. Errors: the claim is not that of the member's cluster.
-pub async fn publish_members(records: &dyn Records, member: &Member) -> anyhow::Result<()> {
+pub(crate) async fn publish_members(records: &dyn Records, member: &Member) -> anyhow::Result<()> {
     let claim = Claim { cluster: member.cluster_id()?, members: addresses(&member.membership().state()) };
     loop {
         let (identity, expect) = StoreIdentity::read(records).await?.context("the store is empty")?;
@@ -81,7 +81,7 @@ pub async fn publish_members(records: &dyn Records, member: &Member) -> anyhow::
 }
 
 /// Fails if a node of the store's cluster responds.
-pub async fn ensure_stopped(store: &StoreIdentity) -> anyhow::Result<()> {
+pub(crate) async fn ensure_stopped(store: &StoreIdentity) -> anyhow::Result<()> {
     if let Some(claim) = &store.claim
         && let Some(address) = running_member(claim.cluster, &claim.members).await
     {
@@ -91,7 +91,7 @@ pub async fn ensure_stopped(store: &StoreIdentity) -> anyhow::Result<()> {
 }
 
 /// Returns an address at which a node of the cluster responds.
-pub async fn running_member(cluster: ClusterId, addresses: &[String]) -> Option<String> {
+pub(crate) async fn running_member(cluster: ClusterId, addresses: &[String]) -> Option<String> {
     let mut probes = FuturesUnordered::new();
     for address in addresses {
         let token = Token { address: address.clone(), authority: cluster, secret: [0; 32] };

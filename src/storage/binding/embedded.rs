@@ -17,7 +17,7 @@ use crate::storage::{backend, location};
 const FORGOTTEN: &str = "embedded-store-forgotten";
 
 /// Fails if the embedded store has accounts, unless `shared` is a copy of it or the node has already left it.
-pub async fn ensure_not_hidden(shared: Option<&StoreIdentity>, config: &Config) -> anyhow::Result<()> {
+pub(crate) async fn ensure_not_hidden(shared: Option<&StoreIdentity>, config: &Config) -> anyhow::Result<()> {
     let data_dir = &config.node.data_dir;
     if !location::store_dir(data_dir).exists() || data_dir.join(FORGOTTEN).exists() || is_shared_member(data_dir)? {
         return Ok(());

@@ -33,21 +33,21 @@ pub fn known_store(folder: &Path) -> anyhow::Result<Option<KnownStore>> {
     }
 }
 
-pub fn save_known_store(folder: &Path, known: &KnownStore) -> io::Result<()> {
+pub(crate) fn save_known_store(folder: &Path, known: &KnownStore) -> io::Result<()> {
     save(folder, KNOWN_STORE, known)
 }
 
 /// The embedded store as of the last offline command that changed it.
-pub fn offline_write(data_dir: &Path) -> anyhow::Result<Option<KnownStore>> {
+pub(crate) fn offline_write(data_dir: &Path) -> anyhow::Result<Option<KnownStore>> {
     read(&data_dir.join(OFFLINE_WRITE))
 }
 
-pub fn save_offline_write(data_dir: &Path, known: &KnownStore) -> io::Result<()> {
+pub(crate) fn save_offline_write(data_dir: &Path, known: &KnownStore) -> io::Result<()> {
     save(data_dir, OFFLINE_WRITE, known)
 }
 
 /// Returns whether there was a record.
-pub fn forget_offline_write(data_dir: &Path) -> anyhow::Result<bool> {
+pub(crate) fn forget_offline_write(data_dir: &Path) -> anyhow::Result<bool> {
     remove(&data_dir.join(OFFLINE_WRITE))
 }
 
@@ -85,12 +85,12 @@ fn has_removed_identity(folder: &Path) -> bool {
 }
 
 /// Makes room for the new identity of a node that its cluster has removed.
-pub fn set_removed_identity_aside(folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn set_removed_identity_aside(folder: &Path) -> anyhow::Result<()> {
     replace(folder, &removed(folder))
 }
 
 /// Where the node keeps its place in a cluster that it has left. That cluster still needs its vote if the node returns.
-pub fn aside(folder: &Path, cluster: ClusterId) -> PathBuf {
+pub(crate) fn aside(folder: &Path, cluster: ClusterId) -> PathBuf {
     folder.with_extension(cluster_name(cluster))
 }
 
@@ -105,7 +105,7 @@ pub fn leave(folder: &Path, cluster: ClusterId) -> anyhow::Result<()> {
 }
 
 /// Undoes [`leave`], if the node was a member of `cluster`. `folder` must belong to no cluster.
-pub fn return_to(folder: &Path, cluster: ClusterId) -> anyhow::Result<()> {
+pub(crate) fn return_to(folder: &Path, cluster: ClusterId) -> anyhow::Result<()> {
     let aside = aside(folder, cluster);
     if aside.exists() { replace(&aside, folder) } else { Ok(()) }
 }

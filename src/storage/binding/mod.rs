@@ -35,7 +35,7 @@ pub fn addresses(state: &State) -> Vec<String> {
 }
 
 /// Like [`StoreIdentity::read`], but data of an earlier release gets its claim from its join token. `records` must not decrypt.
-pub async fn read_identity(mut records: Arc<dyn Records>, config: &Config) -> anyhow::Result<Option<(StoreIdentity, Expect)>> {
+pub(crate) async fn read_identity(mut records: Arc<dyn Records>, config: &Config) -> anyhow::Result<Option<(StoreIdentity, Expect)>> {
     let mut identity = match StoreIdentity::read(&*records).await? {
         Some((identity, Expect::Absent)) => identity,
         recorded => return Ok(recorded),
@@ -67,7 +67,7 @@ pub async fn admit(records: Arc<dyn Records>, config: &Config) -> anyhow::Result
     }
 }
 
-pub fn ensure_complete(store: Option<&StoreIdentity>, location: &str) -> anyhow::Result<()> {
+pub(crate) fn ensure_complete(store: Option<&StoreIdentity>, location: &str) -> anyhow::Result<()> {
     ensure!(
         store.is_none_or(StoreIdentity::is_complete),
         "{location} holds a copy that is incomplete or failed its verification; run `hubbub store copy` or `hubbub restore` again"
@@ -152,7 +152,7 @@ fn describe_node(cluster: ClusterId, known: Option<&KnownStore>) -> String {
 }
 
 /// Records the embedded store of a node that last ran an earlier release, so that the node recognises a copy of it.
-pub async fn record_source(source: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
+pub(crate) async fn record_source(source: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
     let folder = cluster_dir(data_dir);
     if folder::affiliation(&folder)?.is_some_and(|own| own.is_member)
         && folder::known_store(&folder)?.is_none()
@@ -164,7 +164,7 @@ pub async fn record_source(source: &dyn Records, data_dir: &Path) -> anyhow::Res
 }
 
 /// Makes the existing copies of the embedded store outdated. It must precede an offline command's changes.
-pub async fn record_offline_write(records: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
+pub(crate) async fn record_offline_write(records: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
     embedded::remember(data_dir)?;
     let Some((identity, _)) = StoreIdentity::read(records).await? else { return Ok(()) };
     let known = KnownStore::new(&identity, data_dir.display().to_string(), false, actors::now_ms());
@@ -176,7 +176,7 @@ pub async fn record_offline_write(records: &dyn Records, data_dir: &Path) -> any
 }
 
 /// Records the store in the member's directory, and keeps the addresses there up to date.
-pub async fn record_store(member: &Member, records: &dyn Records, config: &Config) -> anyhow::Result<()> {
+pub(crate) async fn record_store(member: &Member, records: &dyn Records, config: &Config) -> anyhow::Result<()> {
     let (identity, expect) = StoreIdentity::read(records).await?.context("the store is empty")?;
     if expect == Expect::Absent
         && let Err(error) = identity.write(records, expect).await

@@ -24,7 +24,7 @@ impl KnownStore {
     }
 
     /// Whether `other` has the same data as it was before this store was last used.
-    pub fn is_newer_than(&self, other: &StoreIdentity) -> bool {
+    pub(crate) fn is_newer_than(&self, other: &StoreIdentity) -> bool {
         other.origin == self.origin && other.id != self.id && other.created_at < self.started_at
     }
 }

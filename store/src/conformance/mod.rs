@@ -31,7 +31,7 @@ pub fn run(check: impl Future<Output = ()>) {
 }
 
 /// Starts a call and drops it before the response, which is how a timeout looks to the caller.
-pub fn lose_response<T>(call: impl Future<Output = T>) -> Poll<T> {
+pub(crate) fn lose_response<T>(call: impl Future<Output = T>) -> Poll<T> {
     pin!(call).poll(&mut Context::from_waker(Waker::noop()))
 }
 

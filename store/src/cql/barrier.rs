@@ -40,7 +40,7 @@ impl Incarnation {
 
 /// The database nodes that responded, by host id.
 #[derive(Clone)]
-pub struct Survey {
+pub(crate) struct Survey {
     started: Instant,
     nodes: BTreeMap<Uuid, Incarnation>,
     is_majority: bool,

@@ -109,12 +109,12 @@ fn connect_error_message(points: &str, reason: &str) -> String {
 }
 
 /// The profile for reads and plain writes, which the driver may retry on another node.
-pub fn plain_profile(config: &CqlConfig) -> ExecutionProfileHandle {
+pub(crate) fn plain_profile(config: &CqlConfig) -> ExecutionProfileHandle {
     profile(config, config.timeout, Arc::new(DefaultRetryPolicy::new()))
 }
 
 /// The profile for conditional statements, which the driver must not retry.
-pub fn conditional_profile(config: &CqlConfig) -> ExecutionProfileHandle {
+pub(crate) fn conditional_profile(config: &CqlConfig) -> ExecutionProfileHandle {
     profile(config, config.timeout.max(CONDITIONAL_TIMEOUT), Arc::new(FallthroughRetryPolicy))
 }
 

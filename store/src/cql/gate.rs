@@ -148,7 +148,7 @@ impl Gate {
 
     /// Waits for this node's earlier statements on the partition. Concurrent Paxos rounds on one partition abort each other, and their
     /// slow responses would lower the limit for appends too.
-    pub async fn lock_partition(&self, partition: Partition) -> tokio::sync::MutexGuard<'_, ()> {
+    pub(crate) async fn lock_partition(&self, partition: Partition) -> tokio::sync::MutexGuard<'_, ()> {
         self.partitions[partition.0 as usize % PARTITION_LOCKS].lock().await
     }
 

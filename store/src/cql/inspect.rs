@@ -92,7 +92,7 @@ async fn check_node(session: &Session, node: &Arc<Node>) -> Result<(Vec<String>,
 }
 
 /// The node's settings that can lose acknowledged messages. `sync_mode` is its `commitlog_sync`, if that is readable.
-pub async fn risks(session: &Session, node: &Arc<Node>, is_scylla: bool, sync_mode: Option<&str>) -> Result<Vec<String>, Error> {
+pub(crate) async fn risks(session: &Session, node: &Arc<Node>, is_scylla: bool, sync_mode: Option<&str>) -> Result<Vec<String>, Error> {
     // ScyllaDB always syncs conditional writes, and so the journal. The write barrier covers the rest.
     if is_scylla {
         return Ok(Vec::new());

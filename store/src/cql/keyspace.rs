@@ -18,7 +18,7 @@ pub async fn create(session: &Session, config: &CqlConfig, replication: u16) -> 
 }
 
 /// Creates `config`'s keyspace in the mode of the keyspace `model`.
-pub async fn create_like(session: &Session, config: &CqlConfig, replication: u16, model: &str) -> Result<(), Error> {
+pub(crate) async fn create_like(session: &Session, config: &CqlConfig, replication: u16, model: &str) -> Result<(), Error> {
     let name = model.replace('\'', "''");
     // Only ScyllaDB has this table, and the column is set only for a keyspace with tablets.
     let text = format!("SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = '{name}'");
@@ -51,7 +51,7 @@ fn explain_racks(error: Error) -> Error {
 }
 
 /// Adds the remedy to the rejection of a conditional statement on tablets.
-pub fn explain_tablets(error: Error) -> Error {
+pub(crate) fn explain_tablets(error: Error) -> Error {
     match error {
         Error::Unusable(reason) if reason.contains("tablets") => Error::Unusable(format!(
             "{reason}; upgrade every database node to ScyllaDB 2025.4 or later, or set cql.keyspace to a new name, make sure that \

@@ -169,6 +169,6 @@ async fn ping(session: Arc<Session>, node: Arc<Node>) -> bool {
 }
 
 /// A refusal, such as that of an overloaded database, is an answer.
-pub fn is_answer<T>(result: &Result<T, ExecutionError>) -> bool {
+pub(crate) fn is_answer<T>(result: &Result<T, ExecutionError>) -> bool {
     matches!(result, Ok(_) | Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(..))))
 }

@@ -69,7 +69,7 @@ impl SchemaState {
     }
 
     /// Errors: `Unusable`, with a message that says whether the keyspace or this release is too old.
-    pub fn ensure_current(&self, keyspace: &str) -> Result<(), Error> {
+    pub(crate) fn ensure_current(&self, keyspace: &str) -> Result<(), Error> {
         if !self.unknown.is_empty() {
             let newer = self.unknown.join(", ");
             return Err(Error::Unusable(format!("keyspace \"{keyspace}\" was migrated by a newer hubbub ({newer}); run that version")));
@@ -94,7 +94,7 @@ pub async fn schema_state(config: &CqlConfig) -> Result<SchemaState, Error> {
 }
 
 /// Returns whether the keyspace refuses nodes of the base feature level.
-pub async fn ensure_current(session: &Session, config: &CqlConfig) -> Result<bool, Error> {
+pub(crate) async fn ensure_current(session: &Session, config: &CqlConfig) -> Result<bool, Error> {
     let state = read(session, config).await?;
     state.ensure_current(&config.keyspace)?;
     Ok(state.done.iter().any(|(number, _)| *number == ADDITIVE_FROM))

@@ -47,12 +47,12 @@ pub fn refusal(result: QueryResult) -> Result<Option<Refusal>, Error> {
     }
 }
 
-pub fn decode_error(error: &dyn std::error::Error) -> Error {
+pub(crate) fn decode_error(error: &dyn std::error::Error) -> Error {
     Error::Corrupt(format!("cannot decode the database response: {}", root_message(error)))
 }
 
 /// A statement that can never succeed is `Unusable`. Every other error is `Unknown`, because the statement may have been applied.
-pub fn to_store_error(error: ExecutionError) -> Error {
+pub(crate) fn to_store_error(error: ExecutionError) -> Error {
     let is_permanent = match &error {
         ExecutionError::BadQuery(_) => true,
         // Cassandra also sends this code when it cannot read the permissions. Only its text tells the two apart.
@@ -69,12 +69,12 @@ pub fn to_store_error(error: ExecutionError) -> Error {
 }
 
 /// Whether Cassandra aborted a read at `tombstone_failure_threshold`. Protocol version 4 gives the reason only as text.
-pub fn is_tombstone_overflow(error: &Error) -> bool {
+pub(crate) fn is_tombstone_overflow(error: &Error) -> bool {
     matches!(error, Error::Unknown(reason) if reason.contains("READ_TOO_MANY_TOMBSTONES"))
 }
 
 /// Returns the innermost error message, in the database's own words if it gave any. The wrapping errors only repeat it.
-pub fn root_message(error: &dyn std::error::Error) -> String {
+pub(crate) fn root_message(error: &dyn std::error::Error) -> String {
     let mut error = error;
     while let Some(source) = error.source() {
         error = source;

@@ -11,12 +11,12 @@ use crate::Write;
 /// A room id and a user id.
 const LOGICAL_BYTES: usize = 32;
 
-pub fn own_partition(key: &Key) -> Bytes {
+pub(crate) fn own_partition(key: &Key) -> Bytes {
     [&key.partition[..], &key.sort[..]].concat().into()
 }
 
 /// Moves request keys to their own partitions. A deletion goes to both places.
-pub fn relocate(writes: &mut Vec<Write>) {
+pub(crate) fn relocate(writes: &mut Vec<Write>) {
     let mut deletions = Vec::new();
     for write in writes.iter_mut().filter(|write| write.key.table == Table::RequestKeys) {
         if write.value.is_none() {
@@ -28,7 +28,7 @@ pub fn relocate(writes: &mut Vec<Write>) {
 }
 
 /// The logical key of a stored row of any table.
-pub fn logical(mut key: Key) -> Key {
+pub(crate) fn logical(mut key: Key) -> Key {
     if key.table == Table::RequestKeys {
         key.partition.truncate(LOGICAL_BYTES);
     }

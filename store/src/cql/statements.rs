@@ -39,7 +39,7 @@ pub struct JournalStatements {
     pub drop: PreparedStatement,
 }
 
-pub struct TableStatements {
+pub(crate) struct TableStatements {
     pub get: PreparedStatement,
     /// Indexed by `newest_first` and by whether the range has an end.
     scans: [PreparedStatement; 4],
@@ -70,7 +70,7 @@ impl Statements {
         Ok(statements)
     }
 
-    pub async fn for_table(&self, session: &Session, config: &CqlConfig, table: Table) -> Result<&TableStatements, Error> {
+    pub(crate) async fn for_table(&self, session: &Session, config: &CqlConfig, table: Table) -> Result<&TableStatements, Error> {
         let marker_ttl_s = self.paging.marker_ttl_s;
         // Boxed, so that every store call does not carry this future's size.
         let prepare = || Box::pin(async move { TableStatements::prepare(&Preparer::new(session, config), table, marker_ttl_s).await });

@@ -13,7 +13,7 @@ use super::send::rows;
 use crate::Error;
 
 /// Only ScyllaDB has this column, and every role may read it. It is a comma-separated list.
-pub const SUPPORTED_FEATURES: &str = "SELECT supported_features FROM system.local WHERE key = 'local'";
+pub(crate) const SUPPORTED_FEATURES: &str = "SELECT supported_features FROM system.local WHERE key = 'local'";
 
 /// A query for `node`, or else for any node.
 pub fn statement(node: Option<&Arc<Node>>, text: &str) -> Statement {
@@ -46,13 +46,13 @@ pub async fn setting(session: &Session, node: Option<&Arc<Node>>, name: &'static
     Ok(None)
 }
 
-pub async fn is_scylla(session: &Session, node: &Arc<Node>) -> Result<bool, Error> {
+pub(crate) async fn is_scylla(session: &Session, node: &Arc<Node>) -> Result<bool, Error> {
     Ok(value(session, Some(node), SUPPORTED_FEATURES).await?.is_some())
 }
 
 /// Whether a node with this `commitlog_sync` syncs every write before it acknowledges it. ScyllaDB accepts any value, and runs all but
 /// `batch` as `periodic`.
-pub fn syncs_every_write(mode: &str, is_scylla: bool) -> bool {
+pub(crate) fn syncs_every_write(mode: &str, is_scylla: bool) -> bool {
     mode == "batch" || (mode == "group" && !is_scylla)
 }
 

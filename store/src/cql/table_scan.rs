@@ -118,7 +118,7 @@ impl<'a> TableScan<'a> {
         Self::of_tokens(cql, table, i64::MIN + 1, i64::MAX)
     }
 
-    pub fn of_tokens(cql: &'a Cql, table: Table, first: i64, last: i64) -> Self {
+    pub(crate) fn of_tokens(cql: &'a Cql, table: Table, first: i64, last: i64) -> Self {
         Self { cql, table, pending: vec![Part::tokens(first, last)], paging: PagingState::start(), prepared: None }
     }
 

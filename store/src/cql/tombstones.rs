@@ -39,7 +39,7 @@ impl Paging {
     }
 }
 
-pub fn marker_key(sort: &[u8]) -> Bytes {
+pub(crate) fn marker_key(sort: &[u8]) -> Bytes {
     [sort, MARKER_SUFFIX].concat().into()
 }
 

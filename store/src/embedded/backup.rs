@@ -52,7 +52,10 @@ pub fn backup(tables: &Tables, journals: &Journals, to: &Path, space: &Space) ->
 }
 
 /// Runs `write` in the empty directory `to`, and removes its files if it fails or returns `None`.
-pub fn write_or_clean_up(to: &Path, write: impl FnOnce() -> Result<Option<BackupSummary>, Error>) -> Result<Option<BackupSummary>, Error> {
+pub(crate) fn write_or_clean_up(
+    to: &Path,
+    write: impl FnOnce() -> Result<Option<BackupSummary>, Error>,
+) -> Result<Option<BackupSummary>, Error> {
     // Missing parents are not created, because a mistyped path would put the backup where the operator does not expect it.
     if let Some(parent) = to.parent().filter(|parent| !parent.as_os_str().is_empty() && !parent.is_dir()) {
         return Err(unusable(format!("{} is not a directory; create it or correct the path", parent.display())));
@@ -69,7 +72,7 @@ pub fn write_or_clean_up(to: &Path, write: impl FnOnce() -> Result<Option<Backup
 }
 
 /// The manifest marks the backup as complete.
-pub fn write_manifest(to: &Path, parts: [&Part<BufWriter<File>>; 2]) -> Result<BackupSummary, Error> {
+pub(crate) fn write_manifest(to: &Path, parts: [&Part<BufWriter<File>>; 2]) -> Result<BackupSummary, Error> {
     let sum = |of: fn(&Part<BufWriter<File>>) -> u64| parts.into_iter().map(of).sum();
     let summary = BackupSummary { rows: sum(|part| part.count), bytes: sum(|part| part.bytes) };
     let manifest = format!("hubbub backup\nformat {FORMAT}\ncreated_at {}\nrows {}\nbytes {}\n", now_ms(), summary.rows, summary.bytes);
@@ -101,7 +104,7 @@ fn write_part(
     Ok(part)
 }
 
-pub fn check_row(keyspace: &Keyspace, key: &[u8], value: &[u8]) -> Result<(), Error> {
+pub(crate) fn check_row(keyspace: &Keyspace, key: &[u8], value: &[u8]) -> Result<(), Error> {
     check_bytes(&**keyspace.name() == PARTS[1], key, value)
 }
 
@@ -140,7 +143,7 @@ impl Part<BufWriter<File>> {
         Ok(Self { file: BufWriter::with_capacity(1 << 20, file), crc: 0, count: 0, bytes: 0 })
     }
 
-    pub fn write_row(&mut self, key: &[u8], value: &[u8]) -> std::io::Result<()> {
+    pub(crate) fn write_row(&mut self, key: &[u8], value: &[u8]) -> std::io::Result<()> {
         self.put(&(key.len() as u32).to_be_bytes())?;
         self.put(&(value.len() as u32).to_be_bytes())?;
         self.put(key)?;
@@ -149,7 +152,7 @@ impl Part<BufWriter<File>> {
         Ok(())
     }
 
-    pub fn write_end(&mut self) -> std::io::Result<()> {
+    pub(crate) fn write_end(&mut self) -> std::io::Result<()> {
         self.put(&END_MARKER.to_be_bytes())?;
         self.put(&self.count.to_be_bytes())?;
         let crc = self.crc.to_be_bytes();
@@ -174,7 +177,7 @@ impl Part<BufReader<File>> {
     }
 
     /// Returns `None` at the end of the file, after verifying its row count and checksum.
-    pub fn read_row(&mut self, path: &Path) -> Result<Option<KeyValue>, Error> {
+    pub(crate) fn read_row(&mut self, path: &Path) -> Result<Option<KeyValue>, Error> {
         let key_length = u32::from_be_bytes(self.take(path, 4)?.try_into().expect("four bytes"));
         if key_length == END_MARKER {
             let count = u64::from_be_bytes(self.take(path, 8)?.try_into().expect("eight bytes"));
@@ -251,7 +254,7 @@ fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     written.map_err(|error| cannot_write(path, &error))
 }
 
-pub fn cannot_write(path: &Path, error: &std::io::Error) -> Error {
+pub(crate) fn cannot_write(path: &Path, error: &std::io::Error) -> Error {
     unusable(format!("cannot write {}: {error}", path.display()))
 }
 

@@ -8,7 +8,7 @@ use super::open::{Tables, storage_error};
 use crate::Error;
 
 /// The counter that holds a group which the journal log is known to have reached.
-pub const LOG_END: &str = "log end";
+pub(crate) const LOG_END: &str = "log end";
 
 pub struct Batch {
     pub rows: OwnedWriteBatch,
@@ -46,13 +46,13 @@ impl Committer {
     }
 
     /// The log's group must be durable.
-    pub fn mark_log(&mut self, group: u64) -> Result<(), Error> {
+    pub(crate) fn mark_log(&mut self, group: u64) -> Result<(), Error> {
         self.log_end = Some(group);
         self.mark.set_log(group)
     }
 
     /// Required for a batch that stores a journal's head without a sync.
-    pub fn add_log_end(&mut self, batch: &mut Batch) {
+    pub(crate) fn add_log_end(&mut self, batch: &mut Batch) {
         if let Some(group) = self.log_end.take() {
             self.tables.set_counter(&mut batch.rows, LOG_END, group);
         }

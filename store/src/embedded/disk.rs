@@ -29,7 +29,7 @@ pub struct Space {
 
 /// The space that opening the database needs. Deleting the ballast file may provide it.
 const START_BYTES: u64 = 16 << 20;
-pub const BALLAST: &str = "ballast";
+pub(crate) const BALLAST: &str = "ballast";
 
 impl Space {
     pub fn new(probe_free: FreeBytes, reserve_bytes: u64) -> Self {
@@ -43,7 +43,7 @@ impl Space {
     }
 
     /// Must run before the database is opened, because a full disk would break it.
-    pub fn check_start(&self, folder: &Path) -> Result<(), Error> {
+    pub(crate) fn check_start(&self, folder: &Path) -> Result<(), Error> {
         let needed = START_BYTES.min(self.reserve_bytes / 2);
         let free = || {
             (self.probe_free)(folder).map_err(|error| unusable(format!("cannot determine free space for {}: {error}", folder.display())))
@@ -149,7 +149,7 @@ impl Disk {
     }
 
     /// Describes the current free space, for error messages.
-    pub fn describe_free_space(&self) -> String {
+    pub(crate) fn describe_free_space(&self) -> String {
         let folder = self.folder.display();
         match (self.space.probe_free)(&self.folder) {
             Ok(bytes) => format!("the disk holding {folder} has {} MiB left", bytes >> 20),

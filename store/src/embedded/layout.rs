@@ -15,35 +15,35 @@ use crate::{Error, Row};
 
 const CRC_BYTES: usize = 4;
 const CELL_HEAD_BYTES: usize = CRC_BYTES + 1 + 8;
-pub const BLOCK_HEAD_BYTES: usize = CRC_BYTES + 8 + 16;
-pub const BLOCK_KEY_BYTES: usize = 11;
+pub(crate) const BLOCK_HEAD_BYTES: usize = CRC_BYTES + 8 + 16;
+pub(crate) const BLOCK_KEY_BYTES: usize = 11;
 
 const SLOT: u8 = 1;
 const SEGMENT: u8 = 2;
 const BLOCK: u8 = 3;
 
 /// Starts the keys of the deletions with which a scrub pads the log. They lie among the counters and never have a value.
-pub const PADDING_PREFIX: &[u8] = b"\0\xff\xff\xff\xff\xff\xff\xff";
+pub(crate) const PADDING_PREFIX: &[u8] = b"\0\xff\xff\xff\xff\xff\xff\xff";
 
-pub fn counter_key(name: &str) -> Vec<u8> {
+pub(crate) fn counter_key(name: &str) -> Vec<u8> {
     [&[0], name.as_bytes()].concat()
 }
-pub fn slots_prefix() -> [u8; 1] {
+pub(crate) fn slots_prefix() -> [u8; 1] {
     [SLOT]
 }
-pub fn slot_key(slot: SlotId) -> [u8; 3] {
+pub(crate) fn slot_key(slot: SlotId) -> [u8; 3] {
     let [high, low] = slot.0.to_be_bytes();
     [SLOT, high, low]
 }
-pub fn segments_prefix(slot: SlotId) -> [u8; 3] {
+pub(crate) fn segments_prefix(slot: SlotId) -> [u8; 3] {
     let [_, high, low] = slot_key(slot);
     [SEGMENT, high, low]
 }
-pub fn blocks_prefix(slot: SlotId) -> [u8; 3] {
+pub(crate) fn blocks_prefix(slot: SlotId) -> [u8; 3] {
     let [_, high, low] = slot_key(slot);
     [BLOCK, high, low]
 }
-pub fn segment_key(slot: SlotId, first: u64) -> [u8; 11] {
+pub(crate) fn segment_key(slot: SlotId, first: u64) -> [u8; 11] {
     numbered(segments_prefix(slot), first)
 }
 pub fn block_key(slot: SlotId, number: u64) -> [u8; 11] {
@@ -57,7 +57,7 @@ fn numbered(prefix: [u8; 3], number: u64) -> [u8; 11] {
 }
 
 /// Whether the key is that of a head or a segment.
-pub fn is_ledger_key(key: &[u8]) -> bool {
+pub(crate) fn is_ledger_key(key: &[u8]) -> bool {
     matches!(key.first(), Some(&(SLOT | SEGMENT)))
 }
 
@@ -65,21 +65,21 @@ pub fn is_ledger_key(key: &[u8]) -> bool {
 pub fn slot_of(key: &[u8]) -> Option<SlotId> {
     Some(SlotId(u16::from_be_bytes(key.get(1..3)?.try_into().ok()?)))
 }
-pub fn number_of(key: &[u8]) -> Option<u64> {
+pub(crate) fn number_of(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(3..11)?.try_into().ok()?))
 }
 
 /// The key must be within the size limit (`crate::op::fits`).
-pub fn record_key(key: &Key) -> Vec<u8> {
+pub(crate) fn record_key(key: &Key) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(3 + key.partition.len() + key.sort.len());
     put_record_key(&mut bytes, key);
     bytes
 }
-pub fn put_record_key(bytes: &mut Vec<u8>, key: &Key) {
+pub(crate) fn put_record_key(bytes: &mut Vec<u8>, key: &Key) {
     put_partition_prefix(bytes, key);
     bytes.extend_from_slice(&key.sort);
 }
-pub fn partition_prefix(key: &Key) -> Vec<u8> {
+pub(crate) fn partition_prefix(key: &Key) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(3 + key.partition.len());
     put_partition_prefix(&mut bytes, key);
     bytes
@@ -91,7 +91,7 @@ fn put_partition_prefix(bytes: &mut Vec<u8>, key: &Key) {
 }
 
 /// The smallest key above all that start with `prefix`.
-pub fn after_prefix(prefix: &[u8]) -> Vec<u8> {
+pub(crate) fn after_prefix(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {
         if last < u8::MAX {
@@ -116,12 +116,12 @@ fn verify_checksum<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
     (crc32c::crc32c_append(crc32c::crc32c(key), rest).to_be_bytes() == crc).then_some(rest)
 }
 
-pub fn encode_cell(key: &[u8], stamp: u64, value: Option<&[u8]>) -> Vec<u8> {
+pub(crate) fn encode_cell(key: &[u8], stamp: u64, value: Option<&[u8]>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(CELL_HEAD_BYTES + value.map_or(0, <[u8]>::len));
     put_cell(&mut bytes, key, stamp, value);
     bytes
 }
-pub fn put_cell(bytes: &mut Vec<u8>, key: &[u8], stamp: u64, value: Option<&[u8]>) {
+pub(crate) fn put_cell(bytes: &mut Vec<u8>, key: &[u8], stamp: u64, value: Option<&[u8]>) {
     let start = bytes.len();
     bytes.put_u32(0);
     bytes.put_u8(u8::from(value.is_none()));
@@ -130,11 +130,11 @@ pub fn put_cell(bytes: &mut Vec<u8>, key: &[u8], stamp: u64, value: Option<&[u8]
     set_checksum(key, &mut bytes[start..]);
 }
 
-pub fn decode_cell(key: &[u8], value: &[u8]) -> Result<Cell, Error> {
+pub(crate) fn decode_cell(key: &[u8], value: &[u8]) -> Result<Cell, Error> {
     split_cell(key, value).map(|(stamp, value)| Cell { stamp, value: value.map(Bytes::copy_from_slice) })
 }
 /// The stamp, and the value unless the row is deleted.
-pub fn split_cell<'a>(key: &[u8], value: &'a [u8]) -> Result<(u64, Option<&'a [u8]>), Error> {
+pub(crate) fn split_cell<'a>(key: &[u8], value: &'a [u8]) -> Result<(u64, Option<&'a [u8]>), Error> {
     let parts = verify_checksum(key, value).and_then(|rest| rest.split_at_checked(CELL_HEAD_BYTES - CRC_BYTES));
     let Some((head, body)) = parts else { return Err(Error::Corrupt(format!("{} does not match its checksum", record_name(key)))) };
     Ok((u64::from_be_bytes(head[1..].try_into().expect("eight bytes")), (head[0] == 0).then_some(body)))
@@ -158,13 +158,13 @@ fn parts(key: &[u8]) -> (Option<Table>, Option<(&[u8], &[u8])>) {
 }
 
 /// Decodes the table and partition of a row's key, without the sort key.
-pub fn partition_of(key: &[u8]) -> Result<Key, Error> {
+pub(crate) fn partition_of(key: &[u8]) -> Result<Key, Error> {
     let (Some(table), Some((partition, _))) = parts(key) else { return Err(Error::Corrupt(record_name(key))) };
     Ok(Key::new(table, &[partition], &[]))
 }
 
 /// Names a row for error messages, such as "the row of Usernames at 6164/616461".
-pub fn record_name(key: &[u8]) -> String {
+pub(crate) fn record_name(key: &[u8]) -> String {
     let hex = |bytes: &[u8]| bytes.iter().take(40).map(|byte| format!("{byte:02x}")).collect::<String>();
     match parts(key) {
         (Some(table), Some((partition, sort))) => format!("the row of {} at {}/{}", table.name(), hex(partition), hex(sort)),
@@ -173,13 +173,13 @@ pub fn record_name(key: &[u8]) -> String {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoredHead {
+pub(crate) struct StoredHead {
     pub epoch: u64,
     pub head: u64,
     pub last_batch: Option<Uuid>,
 }
 
-pub fn encode_head(key: &[u8], head: &StoredHead) -> Vec<u8> {
+pub(crate) fn encode_head(key: &[u8], head: &StoredHead) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(CRC_BYTES + 33);
     bytes.put_u32(0);
     bytes.put_u64(head.epoch);
@@ -189,7 +189,7 @@ pub fn encode_head(key: &[u8], head: &StoredHead) -> Vec<u8> {
     add_checksum(key, bytes)
 }
 
-pub fn decode_head(slot: SlotId, key: &[u8], value: &[u8]) -> Result<StoredHead, Error> {
+pub(crate) fn decode_head(slot: SlotId, key: &[u8], value: &[u8]) -> Result<StoredHead, Error> {
     let rest = verify_checksum(key, value).filter(|rest| rest.len() == 33);
     let Some(rest) = rest else { return Err(Error::Corrupt(format!("the head of slot {}'s journal does not match its checksum", slot.0))) };
     let number = |at: usize| u64::from_be_bytes(rest[at..at + 8].try_into().expect("eight bytes"));
@@ -197,12 +197,12 @@ pub fn decode_head(slot: SlotId, key: &[u8], value: &[u8]) -> Result<StoredHead,
     Ok(StoredHead { epoch: number(0), head: number(8), last_batch: (rest[16] == 1).then_some(batch) })
 }
 
-pub fn encode_block(key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) -> Vec<u8> {
+pub(crate) fn encode_block(key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(BLOCK_HEAD_BYTES + block.len());
     put_block(&mut bytes, key, epoch, batch, block);
     bytes
 }
-pub fn put_block(bytes: &mut Vec<u8>, key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) {
+pub(crate) fn put_block(bytes: &mut Vec<u8>, key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) {
     let start = bytes.len();
     bytes.put_u32(0);
     bytes.put_u64(epoch);
@@ -212,14 +212,14 @@ pub fn put_block(bytes: &mut Vec<u8>, key: &[u8], epoch: u64, batch: Uuid, block
 }
 
 /// Epoch, batch and the block itself.
-pub fn decode_block<'a>(key: &[u8], value: &'a [u8]) -> Result<(u64, Uuid, &'a [u8]), Error> {
+pub(crate) fn decode_block<'a>(key: &[u8], value: &'a [u8]) -> Result<(u64, Uuid, &'a [u8]), Error> {
     let parts = verify_checksum(key, value).and_then(|rest| rest.split_at_checked(BLOCK_HEAD_BYTES - CRC_BYTES));
     let Some((head, block)) = parts else { return Err(Error::Corrupt(format!("{} does not match its checksum", block_name(key)))) };
     let epoch = u64::from_be_bytes(head[..8].try_into().expect("eight bytes"));
     Ok((epoch, Uuid::from_slice(&head[8..]).expect("sixteen bytes"), block))
 }
 
-pub fn block_name(key: &[u8]) -> String {
+pub(crate) fn block_name(key: &[u8]) -> String {
     match (slot_of(key), number_of(key)) {
         (Some(slot), Some(number)) => format!("block {number} of slot {}'s journal", slot.0),
         _ => "a journal row with an unknown key".into(),
@@ -227,14 +227,14 @@ pub fn block_name(key: &[u8]) -> String {
 }
 
 /// Encodes a single number: a counter, or a segment's opening time.
-pub fn encode_number(key: &[u8], number: u64) -> Vec<u8> {
+pub(crate) fn encode_number(key: &[u8], number: u64) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(CRC_BYTES + 8);
     bytes.put_u32(0);
     bytes.put_u64(number);
     add_checksum(key, bytes)
 }
 
-pub fn decode_number(key: &[u8], value: &[u8]) -> Result<u64, Error> {
+pub(crate) fn decode_number(key: &[u8], value: &[u8]) -> Result<u64, Error> {
     let number = verify_checksum(key, value).and_then(|rest| Some(u64::from_be_bytes(rest.try_into().ok()?)));
     number.ok_or_else(|| {
         let name = match key {

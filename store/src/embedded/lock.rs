@@ -11,7 +11,7 @@ use rustix::io::Errno;
 use super::open::unusable;
 use crate::Error;
 
-pub const LOCK_FILE: &str = "lock";
+pub(crate) const LOCK_FILE: &str = "lock";
 
 #[derive(Debug)]
 pub struct Lock {

@@ -41,18 +41,18 @@ impl Mark {
     }
 
     /// Syncs the file and the store's directory, so that a power cut cannot make the file look deleted.
-    pub fn establish(&self, folder: &Path, tables: u64, log: u64) -> Result<(), Error> {
+    pub(crate) fn establish(&self, folder: &Path, tables: u64, log: u64) -> Result<(), Error> {
         self.set_tables(tables)?;
         self.set_log(log)?;
         self.file.sync_data().map_err(|error| cannot_write(&folder.join(FILE), &error))?;
         sync_folder(folder)
     }
 
-    pub fn set_tables(&self, group: u64) -> Result<(), Error> {
+    pub(crate) fn set_tables(&self, group: u64) -> Result<(), Error> {
         self.write(TABLES_AT, group)
     }
 
-    pub fn set_log(&self, group: u64) -> Result<(), Error> {
+    pub(crate) fn set_log(&self, group: u64) -> Result<(), Error> {
         self.write(LOG_AT, group)
     }
 

@@ -17,7 +17,7 @@ const MEMTABLES_HELD: u64 = 2;
 /// fjall's size of a memtable leaves out its skip list and the allocator's rounding.
 const REAL_SIZE_PERCENT: u64 = 150;
 
-pub struct TableMemory {
+pub(crate) struct TableMemory {
     tables: Tables,
     keyspaces: [Memtables; 2],
     memtables: Arc<Share>,

@@ -48,8 +48,9 @@ pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
 pub(crate) use open::needs_conversion;
 pub use repair::{Repair, repair};
+pub use restore::restore;
+pub(crate) use restore::restore_with_storage;
 pub use restore::{Restore, RestoreChanges};
-pub use restore::{restore, restore_with_storage};
 pub use scan::{FileMatches, Matches, scan_words};
 
 use crate::encryption::keyring::MasterKey;

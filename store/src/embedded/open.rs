@@ -24,7 +24,7 @@ const FORMAT: u64 = format_of(FeatureLevel::CURRENT);
 /// The format that added the journal log. Opening converts older data to it.
 pub const LOG_FORMAT: u64 = 4;
 /// The counter that holds the format.
-pub const FORMAT_COUNTER: &str = "format";
+pub(crate) const FORMAT_COUNTER: &str = "format";
 
 #[derive(Clone)]
 pub struct Tables {
@@ -40,12 +40,12 @@ pub struct Opened {
 }
 
 /// The format of an opened store at this feature level.
-pub const fn format_of(level: FeatureLevel) -> u64 {
+pub(crate) const fn format_of(level: FeatureLevel) -> u64 {
     LOG_FORMAT + (level.0 as u64).saturating_sub(2)
 }
 
 /// Whether the store in `folder` has no journal log, which opening would add. That also holds for restored data.
-pub fn needs_conversion(folder: &Path) -> bool {
+pub(crate) fn needs_conversion(folder: &Path) -> bool {
     database_folder(folder).exists() && !folder.join(log::FOLDER).exists()
 }
 
@@ -78,17 +78,17 @@ fn describe_error(error: &fjall::Error) -> String {
 }
 
 /// Creates a directory that only its owner can access, because it holds keys and password hashes. An existing directory is unchanged.
-pub fn create_folder(folder: &Path) -> Result<(), Error> {
+pub(crate) fn create_folder(folder: &Path) -> Result<(), Error> {
     let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
     created.map_err(|error| unusable(format!("cannot create the directory {}: {error}", folder.display())))
 }
 
 /// Makes the creation and deletion of the directory's files durable.
-pub fn sync_folder(folder: &Path) -> Result<(), Error> {
+pub(crate) fn sync_folder(folder: &Path) -> Result<(), Error> {
     File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| unusable(format!("cannot write {}: {error}", folder.display())))
 }
 
-pub fn database_folder(folder: &Path) -> PathBuf {
+pub(crate) fn database_folder(folder: &Path) -> PathBuf {
     folder.join("db")
 }
 
@@ -150,7 +150,7 @@ impl Tables {
         value.map_or(Ok(0), |value| layout::decode_number(&key, &value))
     }
 
-    pub fn set_counter(&self, batch: &mut OwnedWriteBatch, name: &str, number: u64) {
+    pub(crate) fn set_counter(&self, batch: &mut OwnedWriteBatch, name: &str, number: u64) {
         let key = layout::counter_key(name);
         batch.insert(&self.journal, &key[..], layout::encode_number(&key, number));
     }
@@ -169,7 +169,7 @@ fn create_atomically(folder: &Path, open_at: impl Fn(&Path) -> fjall::Result<Tab
 }
 
 /// Limits this thread and those it spawns to about a third of a normal CPU share. No request waits for them until they are far behind.
-pub fn lower_priority() {
+pub(crate) fn lower_priority() {
     const NICE: i32 = 5;
     // On other systems, the call would lower the priority of the whole process.
     if cfg!(target_os = "linux")
@@ -180,7 +180,7 @@ pub fn lower_priority() {
 }
 
 /// The tables' log must have been checked. Also returns the mark, which now counts as absent only if it was deleted.
-pub fn open_tables(folder: &Path, config: &EmbeddedConfig, marked: Marked) -> Result<(Tables, Marked), Error> {
+pub(crate) fn open_tables(folder: &Path, config: &EmbeddedConfig, marked: Marked) -> Result<(Tables, Marked), Error> {
     let tables = Tables::open(folder, config)?;
     let format = tables.counter(FORMAT_COUNTER)?;
     if format > FORMAT {

@@ -102,7 +102,7 @@ impl Queue {
     }
 
     /// Takes all queued jobs. Waits for at least one unless `is_busy`. Returns `false` once the queue is closed and no work is left.
-    pub fn drain_into(&self, jobs: &mut Vec<Job>, is_busy: bool) -> bool {
+    pub(crate) fn drain_into(&self, jobs: &mut Vec<Job>, is_busy: bool) -> bool {
         let mut state = self.state.lock();
         while state.jobs.is_empty() && !state.is_closed && !is_busy {
             state.needs_wake = true;

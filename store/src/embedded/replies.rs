@@ -52,7 +52,7 @@ impl Drop for Reply {
     }
 }
 
-pub fn no_response() -> Error {
+pub(crate) fn no_response() -> Error {
     Error::Unknown("the store stopped before responding".into())
 }
 

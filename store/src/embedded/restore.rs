@@ -32,7 +32,7 @@ pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<Installat
 }
 
 /// Like [`restore`]. `file_storage` is the identity of the storage that the backup's files were restored into.
-pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) -> Result<InstallationId, Error> {
+pub(crate) fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) -> Result<InstallationId, Error> {
     check_manifest(from)?;
     let installation = InstallationId(Uuid::now_v7());
     let changes = RestoreChanges { installation, file_storage, omitted: Vec::new(), pauses_outbound: false, erased: Vec::new() };
@@ -41,7 +41,7 @@ pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) 
 }
 
 /// Fails if a restore into the directory was interrupted. Runs at every start.
-pub fn check_finished(folder: &Path) -> Result<(), Error> {
+pub(crate) fn check_finished(folder: &Path) -> Result<(), Error> {
     if !folder.join(MARKER).exists() {
         return Ok(());
     }

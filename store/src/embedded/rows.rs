@@ -21,7 +21,7 @@ const RECENT_BYTES_MAX: usize = 2 << 20;
 /// The memory of an entry, apart from its key.
 const RECENT_ENTRY_BYTES: usize = 64;
 
-pub struct RowWriter {
+pub(crate) struct RowWriter {
     records: Keyspace,
     used_tables: Arc<UsedTables>,
     /// A row's stamp and whether it has a value, or `None` if it was removed. Includes all rows of the uncommitted batch.

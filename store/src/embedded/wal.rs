@@ -28,7 +28,7 @@ struct Scan {
 }
 
 /// The unreadable end of the newest log file.
-pub struct TornTail {
+pub(crate) struct TornTail {
     file: PathBuf,
     start: u64,
     /// The last group before it, if the log has one.
@@ -69,7 +69,7 @@ pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
 }
 
 /// Changes nothing. Any other damage is an error. On the first start there are no log files.
-pub fn find_torn_tail(database: &Path) -> Result<Option<TornTail>, Error> {
+pub(crate) fn find_torn_tail(database: &Path) -> Result<Option<TornTail>, Error> {
     let mut files = log_files(database)?;
     let Some((_, active)) = files.pop() else { return Ok(None) };
     let mut last_group = None;
@@ -96,7 +96,7 @@ fn damaged(path: &Path, reason: String) -> Error {
 }
 
 /// Deletes the copies that [`check`] saves. The caller must have opened the store, which proves that they hold no lost write.
-pub fn remove_saved_copies(database: &Path) -> Result<(), Error> {
+pub(crate) fn remove_saved_copies(database: &Path) -> Result<(), Error> {
     numbered_files(database, ".cut")?.into_iter().try_for_each(|(_, path)| {
         std::fs::remove_file(&path).map_err(|error| unusable(format!("cannot remove {}: {error}", path.display())))
     })
@@ -107,7 +107,7 @@ pub fn log_files(database: &Path) -> Result<Vec<(u64, PathBuf)>, Error> {
     numbered_files(database, ".jnl")
 }
 
-pub fn numbered_files(database: &Path, suffix: &str) -> Result<Vec<(u64, PathBuf)>, Error> {
+pub(crate) fn numbered_files(database: &Path, suffix: &str) -> Result<Vec<(u64, PathBuf)>, Error> {
     let entries = match std::fs::read_dir(database) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.and_then(Iterator::collect::<Result<Vec<_>, _>>),

@@ -29,7 +29,7 @@ pub type Digest = [u8; 32];
 /// Larger values are refused as `Unusable`.
 pub const VALUE_BYTES_MAX: usize = 1024;
 /// The size limit for cached values.
-pub const CACHED_BYTES_MAX: usize = 1 << 20;
+pub(crate) const CACHED_BYTES_MAX: usize = 1 << 20;
 
 /// Every call may fail with `ReadOnly` while the backend is full, or with `Unknown` if it does not respond.
 pub trait Ephemeral: Send + Sync + 'static {

@@ -10,7 +10,7 @@ use super::Digest;
 const BYTES_MAX: usize = 8 << 20;
 
 #[derive(Default)]
-pub struct TtlCache {
+pub(crate) struct TtlCache {
     /// The expiry time and the value.
     entries: HashMap<Digest, (u64, Bytes)>,
     /// The same keys, ordered by expiry.

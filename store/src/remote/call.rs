@@ -12,9 +12,9 @@ use crate::op::{Done, Op, VALUE_BYTES_MAX, fits, mode_of};
 use crate::{Append, Appended, Error, Expect, Fenced, Put, Range, Row, StoredBlock, Write};
 
 /// The size limit for the rows or blocks of one response. Longer results are paged.
-pub const PAGE_BYTES: usize = 256 << 10;
+pub(crate) const PAGE_BYTES: usize = 256 << 10;
 /// The size limit for one `PutMany`. Larger batches are split.
-pub const WRITES_BYTES: usize = 256 << 10;
+pub(crate) const WRITES_BYTES: usize = 256 << 10;
 /// The most rows or blocks that the server reads for one call, whatever limit was requested.
 pub const PAGE_ROWS: usize = 512;
 /// The flow-control size of a read, whose response length is not known in advance.
@@ -107,7 +107,7 @@ fn check_contract(op: &Op) -> Result<(), FrameError> {
 }
 
 /// Returns `None` for a sync, which is never sent.
-pub fn to_call(op: Op) -> Option<Call> {
+pub(crate) fn to_call(op: Op) -> Option<Call> {
     Some(match op {
         Op::Fence { slot, epoch } => Call::Fence { slot, epoch },
         Op::Append(Append { slot, epoch, head, batch, block }) => Call::Append { slot, epoch, head, batch, block },
@@ -123,7 +123,7 @@ pub fn to_call(op: Op) -> Option<Call> {
 }
 
 /// Splits a batch, in order, into parts that each fit a frame. This is safe because any part of a batch is idempotent.
-pub fn split_writes(writes: Vec<Write>) -> Vec<Vec<Write>> {
+pub(crate) fn split_writes(writes: Vec<Write>) -> Vec<Vec<Write>> {
     let mut parts: Vec<Vec<Write>> = Vec::new();
     let mut bytes: usize = 0;
     for write in writes {
@@ -159,19 +159,19 @@ pub fn page<T>(items: Vec<T>, bytes: impl Fn(&T) -> usize) -> (Vec<T>, bool) {
 }
 
 impl Response {
-    pub fn from_blocks(blocks: Vec<StoredBlock>) -> Self {
+    pub(crate) fn from_blocks(blocks: Vec<StoredBlock>) -> Self {
         let (blocks, _) = page(blocks, |block| block.block.len());
         Self::Blocks { blocks: blocks.into_iter().map(|StoredBlock { number, block }| NumberedBlock { number, block }).collect() }
     }
-    pub fn from_partitions(keys: Vec<Key>) -> Self {
+    pub(crate) fn from_partitions(keys: Vec<Key>) -> Self {
         let (keys, _) = page(keys, |key| key.partition.len());
         Self::Partitions { partitions: keys.into_iter().map(|key| key.partition).collect() }
     }
-    pub fn from_row(row: Option<Row>) -> Self {
+    pub(crate) fn from_row(row: Option<Row>) -> Self {
         Self::Row { row: row.map(to_found_row) }
     }
     /// `limit` is the limit of the scan that returned the rows.
-    pub fn from_rows(rows: Vec<Row>, limit: usize) -> Self {
+    pub(crate) fn from_rows(rows: Vec<Row>, limit: usize) -> Self {
         let is_full = rows.len() == limit;
         let (rows, is_cut) = page(rows, |row| row.key.sort.len() + row.value.len());
         Self::Rows { rows: rows.into_iter().map(to_found_row).collect(), more: is_full || is_cut }
@@ -197,7 +197,7 @@ fn to_found_row(Row { key, value, stamp }: Row) -> FoundRow {
 }
 
 impl FoundRow {
-    pub fn into_row(self, partition: &Key) -> Row {
+    pub(crate) fn into_row(self, partition: &Key) -> Row {
         Row { key: Key { sort: self.sort, ..partition.clone() }, value: self.value, stamp: self.stamp }
     }
 }

@@ -111,13 +111,13 @@ impl<T> Core<T> {
     pub fn is_connected(&self) -> bool {
         self.welcome.is_some()
     }
-    pub fn waiting_calls(&self) -> usize {
+    pub(crate) fn waiting_calls(&self) -> usize {
         self.urgent.waiting.len() + self.plain.waiting.len()
     }
     pub fn waiting_bytes(&self) -> usize {
         self.urgent.waiting_bytes + self.plain.waiting_bytes
     }
-    pub fn sent_calls(&self) -> usize {
+    pub(crate) fn sent_calls(&self) -> usize {
         self.sent.len()
     }
     pub fn sent_bytes(&self) -> usize {
@@ -231,16 +231,16 @@ impl<T> Core<T> {
     }
 
     /// Suspends the expiry timer if no call is pending, and returns whether it is suspended.
-    pub fn suspend_timer(&mut self) -> bool {
+    pub(crate) fn suspend_timer(&mut self) -> bool {
         self.is_timer_idle = self.waiting_calls() + self.sent.len() == 0;
         self.is_timer_idle
     }
     /// Must be called after `enqueue`. Returns `true` if the timer was suspended and needs a wake-up.
-    pub fn resume_timer(&mut self) -> bool {
+    pub(crate) fn resume_timer(&mut self) -> bool {
         std::mem::take(&mut self.is_timer_idle)
     }
 
-    pub fn wants_ping(&self) -> bool {
+    pub(crate) fn wants_ping(&self) -> bool {
         self.wants_ping
     }
 
@@ -250,12 +250,12 @@ impl<T> Core<T> {
     }
 
     /// Time in which this process did not run is no evidence against the store process.
-    pub fn discount_pause(&mut self, pause_ms: u64, now_ms: u64) {
+    pub(crate) fn discount_pause(&mut self, pause_ms: u64, now_ms: u64) {
         self.last_received_ms = now_ms.min(self.last_received_ms + pause_ms);
     }
 
     /// Schedules a ping if one is due. Returns `false` if the connection is dead.
-    pub fn check_liveness(&mut self, now_ms: u64) -> bool {
+    pub(crate) fn check_liveness(&mut self, now_ms: u64) -> bool {
         let silence_ms = now_ms.saturating_sub(self.last_received_ms);
         if !self.pinged && silence_ms >= self.limits.silence_ms / 6 {
             (self.pinged, self.wants_ping) = (true, true);

@@ -27,7 +27,7 @@ pub enum HandshakeError {
 }
 
 /// Runs the node's side. The returned decoder holds any bytes read beyond the handshake.
-pub async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Result<(Welcome, Decoder), HandshakeError> {
+pub(crate) async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Result<(Welcome, Decoder), HandshakeError> {
     let secret = secret.current().await?;
     let mut decoder = Decoder::default();
     let node_nonce = nonce()?;
@@ -87,7 +87,7 @@ fn rejection_error(frame: &Frame) -> HandshakeError {
 }
 
 /// Runs the store process's side. `welcome` is `None` if the connection limit is reached.
-pub async fn server_handshake(
+pub(crate) async fn server_handshake(
     stream: &mut impl Stream,
     secret: &Secret,
     welcome: Option<Welcome>,

@@ -14,7 +14,7 @@ use crate::Error;
 /// A shorter secret could be brute-forced from a recorded handshake.
 pub const SECRET_BYTES_MIN: usize = 32;
 const SECRET_BYTES_MAX: u64 = 4096;
-pub const NONCE_BYTES: usize = 32;
+pub(crate) const NONCE_BYTES: usize = 32;
 
 #[derive(Clone)]
 pub struct Secret {
@@ -52,7 +52,7 @@ impl SecretFile {
 
 /// The side that presents a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub(crate) enum Side {
     Node,
     Store,
 }
@@ -90,16 +90,16 @@ impl Secret {
         Ok(Self { key, file: None })
     }
 
-    pub fn prove(&self, side: Side, nonces: &Nonces) -> Bytes {
+    pub(crate) fn prove(&self, side: Side, nonces: &Nonces) -> Bytes {
         Bytes::copy_from_slice(hmac::sign(&self.key, &nonces.transcript(side)).as_ref())
     }
-    pub fn is_proof(&self, side: Side, nonces: &Nonces, proof: &[u8]) -> bool {
+    pub(crate) fn is_proof(&self, side: Side, nonces: &Nonces, proof: &[u8]) -> bool {
         hmac::verify(&self.key, &nonces.transcript(side), proof).is_ok()
     }
 }
 
 /// The nonces of one handshake. Both are needed to prevent the replay of a proof from another handshake.
-pub struct Nonces {
+pub(crate) struct Nonces {
     pub node: Bytes,
     pub store: Bytes,
 }

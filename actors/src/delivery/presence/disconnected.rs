@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use schema::UserId;
 
 #[derive(Debug, Default)]
-pub struct DisconnectedUsers {
+pub(crate) struct DisconnectedUsers {
     since: HashMap<UserId, u64>,
     /// Invariant: holds the same entries as `since`, oldest first.
     order: BTreeSet<(u64, UserId)>,

@@ -194,7 +194,7 @@ impl Presence {
     }
 
     /// Starts the offline delay if the user is in the table and has no connection left.
-    pub fn mark_disconnected(&self, user: UserId, elapsed_ms: u64) {
+    pub(crate) fn mark_disconnected(&self, user: UserId, elapsed_ms: u64) {
         let mut shard = self.shard(user);
         if shard.users.get(&user).is_some_and(|entry| entry.attachments.is_empty()) {
             shard.disconnected.insert(user, elapsed_ms);
@@ -202,18 +202,18 @@ impl Presence {
         }
     }
     /// If no offline delay is running, returns a signal that is notified when one starts.
-    pub fn signal_if_none_disconnected(&self) -> Option<Arc<Notify>> {
+    pub(crate) fn signal_if_none_disconnected(&self) -> Option<Arc<Notify>> {
         self.shards.each().all(|shard| shard.disconnected.is_empty()).then(|| self.disconnect_signal.clone())
     }
-    pub fn disconnected_since(&self, user: UserId) -> Option<u64> {
+    pub(crate) fn disconnected_since(&self, user: UserId) -> Option<u64> {
         self.shard(user).disconnected.since(user)
     }
     /// Returns the users who have been disconnected for at least `after_ms`.
-    pub fn due_offline(&self, elapsed_ms: u64, after_ms: u64) -> Vec<UserId> {
+    pub(crate) fn due_offline(&self, elapsed_ms: u64, after_ms: u64) -> Vec<UserId> {
         self.shards.each().flat_map(|shard| shard.disconnected.due(elapsed_ms, after_ms)).collect()
     }
     /// Sets a user from `due_offline` offline, unless the user has reconnected meanwhile.
-    pub fn set_offline_if_due(
+    pub(crate) fn set_offline_if_due(
         &self,
         subscribers: &Subscribers,
         user: UserId,
@@ -228,7 +228,7 @@ impl Presence {
     }
 
     /// Whether setting this status would send an update to a watcher on any node.
-    pub fn would_announce(&self, user: UserId, status: Status) -> bool {
+    pub(crate) fn would_announce(&self, user: UserId, status: Status) -> bool {
         let shard = self.shard(user);
         shard.status(user) != status && (shard.watchers.contains_key(&user) || shard.watching_nodes.contains_key(&user))
     }
@@ -238,7 +238,7 @@ impl Presence {
     }
 
     /// Whether the user's session has reported the room. A removal reaches this table later than it reaches the room's subscribers.
-    pub fn lists_room(&self, user: UserId, room: RoomId) -> bool {
+    pub(crate) fn lists_room(&self, user: UserId, room: RoomId) -> bool {
         let shard = self.shard(user);
         intersects(&shard.interner.lookup([room]), shard.rooms(&user))
     }
@@ -265,7 +265,7 @@ impl Presence {
 
     /// Sets the status of a user whose session this node owns, and notifies watchers if it changed. `is_session_owner` is checked under the
     /// lock, and nothing happens if it is false. A later ownership change resets the status.
-    pub fn set_status(
+    pub(crate) fn set_status(
         &self,
         subscribers: &Subscribers,
         user: UserId,
@@ -278,7 +278,7 @@ impl Presence {
     }
 
     /// Like `set_status`, for a user whose session is passive, with the chosen status. Does nothing if the connection has closed.
-    pub fn set_initial_status(
+    pub(crate) fn set_initial_status(
         &self,
         subscribers: &Subscribers,
         user: UserId,
@@ -295,7 +295,7 @@ impl Presence {
     }
 
     /// Returns the statuses of `users` as seen by `user`, who is in `rooms` and need not be connected.
-    pub fn statuses_for(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>, users: &[UserId]) -> Vec<UserStatus> {
+    pub(crate) fn statuses_for(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>, users: &[UserId]) -> Vec<UserStatus> {
         let rooms: Vec<RoomId> = rooms.into_iter().collect();
         let sees_all = user == UserId::SYSTEM && rooms == [ANY_ROOM];
         let rooms = self.interner.acquire(rooms);

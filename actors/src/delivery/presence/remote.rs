@@ -18,13 +18,13 @@ use crate::delivery::Delivery;
 use crate::delivery::subscribers::Subscribers;
 
 /// Maximum users per batch of watch requests, and the delay between batches.
-pub const WATCH_BATCH_MAX: usize = 4_096;
-pub const WATCH_BATCH_DELAY: Duration = Duration::from_millis(50);
+pub(crate) const WATCH_BATCH_MAX: usize = 4_096;
+pub(crate) const WATCH_BATCH_DELAY: Duration = Duration::from_millis(50);
 
 /// The session owner's side.
 impl Presence {
     /// Registers `node` as a watcher of `users` and sends it their statuses, except for offline users who `may_connect` soon.
-    pub fn add_watching_node(&self, _: &Subscribers, node: NodeId, users: Vec<UserId>, may_connect: impl Fn(UserId) -> bool) {
+    pub(crate) fn add_watching_node(&self, _: &Subscribers, node: NodeId, users: Vec<UserId>, may_connect: impl Fn(UserId) -> bool) {
         for user in users {
             let mut shard = self.shard(user);
             let nodes = shard.watching_nodes.entry(user).or_default();
@@ -37,10 +37,10 @@ impl Presence {
             }
         }
     }
-    pub fn remove_watching_node(&self, node: NodeId, users: &[UserId]) {
+    pub(crate) fn remove_watching_node(&self, node: NodeId, users: &[UserId]) {
         users.iter().for_each(|user| self.shard(*user).remove_watch(*user, node));
     }
-    pub fn remove_node_watches(&self, node: NodeId) {
+    pub(crate) fn remove_node_watches(&self, node: NodeId) {
         for mut shard in self.shards.each() {
             shard.watching_nodes.retain(|_, nodes| {
                 nodes.retain(|other| *other != node);
@@ -49,7 +49,7 @@ impl Presence {
         }
     }
 
-    pub fn attachments_matching(&self, filter: impl Fn(ConnectionId) -> bool) -> Vec<(UserId, Attachment)> {
+    pub(crate) fn attachments_matching(&self, filter: impl Fn(ConnectionId) -> bool) -> Vec<(UserId, Attachment)> {
         let mut matching = Vec::new();
         for shard in self.shards.each() {
             let attachments = shard.users.iter().flat_map(|(user, entry)| entry.attachments.clone().take().into_iter().map(|a| (*user, a)));
@@ -59,7 +59,7 @@ impl Presence {
     }
 
     /// Makes this node the session owner of the matching users. Their statuses are unknown until reported.
-    pub fn acquire_sessions(&self, filter: impl Fn(UserId) -> bool, is_local: impl Fn(ConnectionId) -> bool) -> OnlineDeltas {
+    pub(crate) fn acquire_sessions(&self, filter: impl Fn(UserId) -> bool, is_local: impl Fn(ConnectionId) -> bool) -> OnlineDeltas {
         let mut deltas = OnlineDeltas::new();
         for mut shard in self.shards.each() {
             let were_online = shard.watchers.keys().copied().filter(|user| shard.status(*user) != Status::Offline && filter(*user));
@@ -72,7 +72,7 @@ impl Presence {
         deltas
     }
     /// Gives up session ownership of the matching users. Local watchers keep the last status until the new owner reports one.
-    pub fn release_sessions(&self, filter: impl Fn(UserId) -> bool, is_local: impl Fn(ConnectionId) -> bool) -> OnlineDeltas {
+    pub(crate) fn release_sessions(&self, filter: impl Fn(UserId) -> bool, is_local: impl Fn(ConnectionId) -> bool) -> OnlineDeltas {
         let mut deltas = OnlineDeltas::new();
         for mut shard in self.shards.each() {
             shard.watching_nodes.retain(|user, _| !filter(*user));
@@ -82,7 +82,7 @@ impl Presence {
     }
 
     /// Returns the matching users whose local or remote watchers may still be waiting for a status.
-    pub fn awaiting_status(&self, filter: impl Fn(UserId) -> bool) -> HashSet<UserId> {
+    pub(crate) fn awaiting_status(&self, filter: impl Fn(UserId) -> bool) -> HashSet<UserId> {
         let mut awaited = HashSet::new();
         for shard in self.shards.each() {
             let watched = shard.unreported.iter().chain(shard.watching_nodes.keys()).copied();
@@ -91,7 +91,7 @@ impl Presence {
         awaited
     }
     /// Reports as offline those `users` who did not reconnect to this session owner in time. Each watching connection gets one event.
-    pub fn report_offline(&self, subscribers: &Subscribers, users: &[UserId]) {
+    pub(crate) fn report_offline(&self, subscribers: &Subscribers, users: &[UserId]) {
         let _batches = self.batches.lock();
         // Held until the events are queued, so that no later status overtakes them.
         let mut shards: Vec<_> = self.shards.each().collect();
@@ -115,7 +115,7 @@ impl Presence {
 /// The watching node's side.
 impl Presence {
     /// Applies a status from another node. Ignores it unless the sender is the user's session owner.
-    pub fn apply_remote_status(
+    pub(crate) fn apply_remote_status(
         &self,
         subscribers: &Subscribers,
         update: UserStatus,

@@ -9,7 +9,7 @@ use super::{Presence, Shard};
 
 impl Presence {
     /// Caches a passive session's snapshot. Returns false if the user is not in the table or the snapshot cannot be packed.
-    pub fn cache_snapshot(&self, user: UserId, generation: CacheGeneration, snapshot: &SessionSnapshot) -> bool {
+    pub(crate) fn cache_snapshot(&self, user: UserId, generation: CacheGeneration, snapshot: &SessionSnapshot) -> bool {
         self.shard(user).cache_snapshot(user, generation, snapshot)
     }
     /// Replaces a snapshot that is still cached, and keeps its generation.
@@ -23,10 +23,10 @@ impl Presence {
     pub fn snapshot(&self, user: UserId) -> Option<(CacheGeneration, SessionSnapshot)> {
         self.shard(user).snapshot(user)
     }
-    pub fn take_snapshot(&self, user: UserId) -> Option<(CacheGeneration, SessionSnapshot)> {
+    pub(crate) fn take_snapshot(&self, user: UserId) -> Option<(CacheGeneration, SessionSnapshot)> {
         self.shard(user).take_snapshot(user)
     }
-    pub fn take_snapshots(&self, filter: impl Fn(UserId) -> bool) -> Vec<(UserId, CacheGeneration, SessionSnapshot)> {
+    pub(crate) fn take_snapshots(&self, filter: impl Fn(UserId) -> bool) -> Vec<(UserId, CacheGeneration, SessionSnapshot)> {
         let mut taken = Vec::new();
         for mut shard in self.shards.each() {
             let cached = shard.users.iter().filter(|(user, entry)| entry.rooms.has_payload() && filter(**user));
@@ -37,7 +37,7 @@ impl Presence {
         }
         taken
     }
-    pub fn clear_snapshots(&self, filter: impl Fn(UserId) -> bool) {
+    pub(crate) fn clear_snapshots(&self, filter: impl Fn(UserId) -> bool) {
         for mut shard in self.shards.each() {
             let cached = shard.users.iter_mut().filter(|(user, entry)| entry.rooms.has_payload() && filter(**user));
             cached.for_each(|(_, entry)| entry.rooms.clear_payload());

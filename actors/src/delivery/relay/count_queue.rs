@@ -18,7 +18,7 @@ const RATE_MIN: i64 = 8;
 /// The longest that one large room delays the next.
 const PAUSE_TICKS_MAX: i64 = 40;
 
-pub struct CountQueue {
+pub(crate) struct CountQueue {
     order: VecDeque<RoomId>,
     queued: FastMap<RoomId, ()>,
     rate: i64,

@@ -98,20 +98,20 @@ impl Relay {
         self.shards.each().flat_map(|shard| shard.receipts.recent_rooms()).collect()
     }
     /// Returns the room's recent receipts as (user, read seq, delivered seq). They may not be saved yet.
-    pub fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
+    pub(crate) fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         self.shards.lock(room.as_bytes()).receipts.recent(room)
     }
 
     /// Adds a member to the room's local online count, or subtracts one.
-    pub fn update_online(&self, room: RoomId, is_online: bool) {
+    pub(crate) fn update_online(&self, room: RoomId, is_online: bool) {
         self.change(room).online.update(room, is_online);
     }
     /// `table` is the newest table version that `node` knew.
-    pub fn set_remote_count(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
+    pub(crate) fn set_remote_count(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
         self.change(room).online.set_remote_count(room, (node, table), count);
     }
     /// Schedules a broadcast of the room's count for a subscriber that has not received it.
-    pub fn schedule_count(&self, room: RoomId) {
+    pub(crate) fn schedule_count(&self, room: RoomId) {
         let shard = &mut *self.change(room);
         shard.online.schedule(room);
         if shard.viewers.total(&room) > 0 {
@@ -125,7 +125,7 @@ impl Relay {
         self.change(room).viewers.add(room, change);
     }
     /// `table` is the newest table version that `node` knew.
-    pub fn set_remote_viewers(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
+    pub(crate) fn set_remote_viewers(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
         self.change(room).viewers.set_remote_count(room, (node, table), count);
     }
     /// Discards the counts that the node reported.
@@ -136,21 +136,21 @@ impl Relay {
         });
     }
     /// Holds back counts while sessions change owner.
-    pub fn on_sessions_moved(&self) {
+    pub(crate) fn on_sessions_moved(&self) {
         self.change_all(|shard| {
             shard.online.on_sessions_moved(shard.tick);
             shard.viewers.on_sessions_moved(shard.tick);
         });
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
-    pub fn resend_counts(&self, is_affected: &impl Fn(RoomId) -> bool) {
+    pub(crate) fn resend_counts(&self, is_affected: &impl Fn(RoomId) -> bool) {
         self.change_all(|shard| {
             shard.online.resend_counts(is_affected);
             shard.viewers.resend_counts(is_affected);
         });
     }
     /// Drops the state of rooms that this node no longer owns. Their pending receipts go to the new owner on the next tick.
-    pub fn release_rooms(&self, table: u64, is_released: &impl Fn(RoomId) -> bool) {
+    pub(crate) fn release_rooms(&self, table: u64, is_released: &impl Fn(RoomId) -> bool) {
         self.change_all(|shard| {
             shard.online.release_rooms(table, is_released);
             shard.viewers.release_rooms(table, is_released);

@@ -12,7 +12,7 @@ use super::TickEvents;
 use crate::routing::directory::shrink_if_sparse;
 
 /// Minimum ticks between a room's counts. While the count keeps changing, the wait doubles up to `WAIT_MAX` ticks.
-pub const TICKS_PER_COUNT: usize = 4;
+pub(crate) const TICKS_PER_COUNT: usize = 4;
 const WAIT_MAX: usize = 8 * TICKS_PER_COUNT;
 const WAITS: Backoff<u64> = Backoff::new(TICKS_PER_COUNT as u64, WAIT_MAX as u64);
 /// Up to this many rooms of a shard share a tick, so that a user's rooms cost one frame per node. More are staggered, to avoid bursts.
@@ -63,7 +63,7 @@ impl Online {
         }
         self.schedule(room);
     }
-    pub fn set_remote_count(&mut self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
+    pub(crate) fn set_remote_count(&mut self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
         let nodes = self.remote.entry(room).or_default();
         nodes.retain(|other| other.node != node);
         if count > 0 {
@@ -90,27 +90,27 @@ impl Online {
             !nodes.is_empty()
         });
     }
-    pub fn on_sessions_moved(&mut self, tick: usize) {
+    pub(crate) fn on_sessions_moved(&mut self, tick: usize) {
         let (since, until) = self.settling;
         let since = if tick < until + TICKS_PER_COUNT { since } else { tick };
         self.settling = (since, (tick + SETTLE_TICKS).min(since + SETTLE_TICKS_MAX));
         self.needs_pruning = true;
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
-    pub fn resend_counts(&mut self, is_affected: &impl Fn(RoomId) -> bool) {
+    pub(crate) fn resend_counts(&mut self, is_affected: &impl Fn(RoomId) -> bool) {
         let due_now = || Schedule { has_changed: true, ..Schedule::default() };
         let rooms = self.local.keys().chain(self.remote.keys());
         self.schedules.extend(rooms.filter(|room| is_affected(**room)).map(|room| (*room, due_now())));
     }
     /// Drops the remote counts of the released rooms that were reported under table version `table` or an older one.
-    pub fn release_rooms(&mut self, table: u64, is_released: &impl Fn(RoomId) -> bool) {
+    pub(crate) fn release_rooms(&mut self, table: u64, is_released: &impl Fn(RoomId) -> bool) {
         self.remote.retain(|room, nodes| {
             nodes.retain(|remote| remote.table > table || !is_released(*room));
             !nodes.is_empty()
         });
     }
 
-    pub fn are_sessions_moving(&self, tick: usize) -> bool {
+    pub(crate) fn are_sessions_moving(&self, tick: usize) -> bool {
         tick < self.settling.1
     }
     /// Whether no count is scheduled or backing off, and no session has moved recently.
@@ -124,7 +124,7 @@ impl Online {
         self.local_count(room) + remote
     }
     /// The total for a broadcast, which also covers the changes since the room was due.
-    pub fn take_total(&mut self, room: RoomId) -> u32 {
+    pub(crate) fn take_total(&mut self, room: RoomId) -> u32 {
         if let Some(schedule) = self.schedules.get_mut(&room) {
             schedule.has_changed = false;
         }
@@ -135,7 +135,7 @@ impl Online {
     }
 
     /// `table` is the newest table version that this node knows.
-    pub fn collect_due(&mut self, tick: usize, table: u64, is_local: &impl Fn(RoomId) -> bool, events: &mut TickEvents) {
+    pub(crate) fn collect_due(&mut self, tick: usize, table: u64, is_local: &impl Fn(RoomId) -> bool, events: &mut TickEvents) {
         let are_moving = self.are_sessions_moving(tick);
         if !are_moving && std::mem::take(&mut self.needs_pruning) {
             self.release_rooms(table, &|room| !is_local(room));

@@ -11,7 +11,7 @@ use store::memory::scaled_limit;
 use super::TickEvents;
 
 /// Maximum read markers per room and tick. The rest wait for the next tick.
-pub const MARKERS_MAX: usize = 2_000;
+pub(crate) const MARKERS_MAX: usize = 2_000;
 
 /// The longest that it takes to save a receipt, in ticks.
 const SAVE_DELAY_TICKS: usize = 60;
@@ -50,7 +50,7 @@ impl Receipts {
     pub fn recent(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         self.recent.get(&room).into_iter().flatten().map(|(user, ((seq, delivered), _))| (*user, *seq, *delivered)).collect()
     }
-    pub fn recently_delivered(&self, room: RoomId, user: UserId) -> u64 {
+    pub(crate) fn recently_delivered(&self, room: RoomId, user: UserId) -> u64 {
         self.recent.get(&room).and_then(|markers| markers.get(&user)).map_or(0, |((_, delivered), _)| *delivered)
     }
     pub fn recent_rooms(&self) -> Vec<RoomId> {
@@ -68,7 +68,7 @@ impl Receipts {
         });
     }
 
-    pub fn collect_due(&mut self, events: &mut TickEvents) {
+    pub(crate) fn collect_due(&mut self, events: &mut TickEvents) {
         for (room, markers) in &mut self.due {
             if markers.is_empty() || events.contains_key(room) {
                 continue;

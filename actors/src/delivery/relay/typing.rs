@@ -7,7 +7,7 @@ use schema::{RoomId, ServerEvent, UserId};
 use super::TickEvents;
 
 /// A typing notice expires after this long.
-pub const TYPING_MS: u64 = 5_000;
+pub(crate) const TYPING_MS: u64 = 5_000;
 /// Ongoing typing is rebroadcast at this interval. Clients expire it otherwise, because the stop event may be lost.
 const REPEAT_INTERVAL_MS: u64 = 3_000;
 const NAMES_MAX: usize = 3;
@@ -58,7 +58,7 @@ impl Typing {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
-    pub fn release_rooms(&mut self, is_released: &impl Fn(RoomId) -> bool) {
+    pub(crate) fn release_rooms(&mut self, is_released: &impl Fn(RoomId) -> bool) {
         self.0.retain(|room, _| !is_released(*room));
     }
     pub fn expire(&mut self, now_ms: u64) {
@@ -69,7 +69,7 @@ impl Typing {
         }
     }
 
-    pub fn collect_due(&mut self, now_ms: u64, events: &mut TickEvents) {
+    pub(crate) fn collect_due(&mut self, now_ms: u64, events: &mut TickEvents) {
         for (room, typists) in &mut self.0 {
             if typists.is_due(now_ms) && !events.contains_key(room) {
                 (typists.changed, typists.sent_ms) = (false, now_ms);

@@ -117,7 +117,7 @@ impl Audience {
         self.clear_frames();
     }
 
-    pub fn clear_frames(&mut self) {
+    pub(crate) fn clear_frames(&mut self) {
         self.frames.clear();
         self.snapshots.clear();
     }
@@ -141,7 +141,7 @@ impl Audience {
     }
 
     /// Reads the room's custom data again if the event reports that it has changed, and viewers may see it.
-    pub fn on_ephemeral(&mut self, room: RoomId, event: &ServerEvent) {
+    pub(crate) fn on_ephemeral(&mut self, room: RoomId, event: &ServerEvent) {
         let is_change = matches!(event, ServerEvent::Signal(signal) if signal.user == UserId::SYSTEM && signal.kind == ROOM_DATA_SIGNAL);
         if is_change && self.options.as_ref().is_none_or(|options| options.show_custom) {
             self.wants_options = true;
@@ -183,7 +183,7 @@ impl Audience {
     }
 
     /// Starts reading the names that viewers lack, unless a read is running.
-    pub fn read_names(&mut self, room: RoomId) {
+    pub(crate) fn read_names(&mut self, room: RoomId) {
         if !self.is_reading_names
             && matches!(&self.stream, Stream::Ready(window) if window.wants_names())
             && let Some(subscribers) = self.subscribers.upgrade()

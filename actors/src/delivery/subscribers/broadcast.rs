@@ -55,7 +55,7 @@ impl Subscribers {
     }
 
     /// Like `broadcast`, but queues the responses first. A worker is woken only when it has both, so the requester gets one write.
-    pub fn broadcast_with_responses(&self, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
+    pub(crate) fn broadcast_with_responses(&self, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
         let mut outgoing = Outgoing::from_responses(responses);
         // A node that has forwarded a request usually follows the room too, and then gets its response and the events in one frame.
         for (node, outcomes) in &mut outgoing.nodes {

@@ -15,7 +15,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Audience {
     /// The checks end when the audience is reset or dropped.
-    pub fn start_denial_checks(&mut self, room: RoomId) {
+    pub(crate) fn start_denial_checks(&mut self, room: RoomId) {
         let subscribers = self.subscribers.clone();
         self.denial_checks.insert(JoinSet::new()).spawn(async move {
             loop {

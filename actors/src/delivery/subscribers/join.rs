@@ -112,7 +112,7 @@ impl Subscribers {
     }
 
     /// Sends the room's state to a member's connection, provided that `removed` is still the room's last removal.
-    pub fn send_room_state(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId, removed: Option<u64>) {
+    pub(crate) fn send_room_state(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId, removed: Option<u64>) {
         let mut shard = self.shard(session_room.room).lock();
         let Some(entry) = shard.get_mut(&session_room.room) else { return };
         self.flush_reactions(session_room.room, entry);

@@ -21,7 +21,7 @@ mod reactions;
 mod receipt_log;
 mod receipts;
 mod remote;
-pub mod remote_state;
+pub(crate) mod remote_state;
 mod renewal;
 mod replay;
 mod resubscribe;
@@ -180,7 +180,7 @@ impl Subscribers {
         self.deadlines.resize_with(self.shards.len(), Mutex::default);
         self
     }
-    pub fn with_tracer(self, tracer: Tracer) -> Self {
+    pub(crate) fn with_tracer(self, tracer: Tracer) -> Self {
         Self { tracer: Arc::new(tracer), ..self }
     }
 
@@ -215,7 +215,7 @@ impl Subscribers {
     pub fn send_to_node(&self, node: NodeId, message: &PeerMessage) -> bool {
         self.peers.send(node, message)
     }
-    pub fn worker_queues(&self) -> &[WorkerQueue] {
+    pub(crate) fn worker_queues(&self) -> &[WorkerQueue] {
         &self.queues
     }
 
@@ -253,7 +253,7 @@ impl Subscribers {
     }
 
     /// Sends an ephemeral event to the room's local and remote subscribers.
-    pub fn broadcast_ephemeral(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+    pub(crate) fn broadcast_ephemeral(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
         let Some(entry) = shard.get_mut(&room) else { return };
         if let Some(remote) = &entry.remote {
@@ -274,7 +274,7 @@ impl Subscribers {
         }
         self.push_ephemeral(entry, room, event, None);
     }
-    pub fn broadcast_ephemeral_locally(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+    pub(crate) fn broadcast_ephemeral_locally(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
             self.push_ephemeral(entry, room, event, except);

@@ -94,16 +94,16 @@ impl Subscribers {
 }
 
 impl Fetch {
-    pub fn mark_outdated(&mut self) {
+    pub(crate) fn mark_outdated(&mut self) {
         self.start = None;
     }
 
-    pub fn record_initial_sync(&self, rooms: &[SessionRoom]) {
+    pub(crate) fn record_initial_sync(&self, rooms: &[SessionRoom]) {
         self.subscribers.sent_state(self.connection).on_initial_sync(self.connection, rooms);
     }
 
     /// Sends the markers and drafts that the connection may have missed, unless they are outdated already.
-    pub fn send_differences(&mut self, rooms: &[SessionRoom]) {
+    pub(crate) fn send_differences(&mut self, rooms: &[SessionRoom]) {
         let connection = self.connection;
         let mut state = self.subscribers.sent_state(connection);
         let Some(start) = self.start.as_mut().filter(|start| start.own_state == state.changes(connection).own_state) else { return };

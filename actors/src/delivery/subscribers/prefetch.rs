@@ -61,7 +61,7 @@ pub(crate) enum Omission {
 
 impl PreparedJoins<'_> {
     /// Why the room's current owner has not prepared it, if that node was asked.
-    pub fn omission(&self, room: RoomId) -> Option<Omission> {
+    pub(crate) fn omission(&self, room: RoomId) -> Option<Omission> {
         self.omitted.get(&(room, self.reader.owner(room)?)).copied()
     }
 }

@@ -16,7 +16,7 @@ pub const CONNECTIONS_MIN: u32 = 100;
 const TICKS_MAX: u8 = 4;
 
 #[derive(Debug, Default)]
-pub struct ReactionBuffer {
+pub(crate) struct ReactionBuffer {
     events: Vec<Arc<Event>>,
     bytes: usize,
     ticks: u8,
@@ -25,7 +25,7 @@ pub struct ReactionBuffer {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct BufferSize {
+pub(crate) struct BufferSize {
     pub events: usize,
     pub bytes: usize,
 }
@@ -67,7 +67,7 @@ impl ReactionBuffer {
     }
 }
 
-pub fn is_reaction(event: &Event) -> bool {
+pub(crate) fn is_reaction(event: &Event) -> bool {
     matches!(event.body, EventBody::React { .. })
 }
 

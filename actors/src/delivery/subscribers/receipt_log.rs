@@ -10,10 +10,10 @@ use schema::{Event, EventBody, UserId};
 /// The messages that a small room tracks. A receipt that reaches back further goes to all members.
 const SMALL_MESSAGES_MAX: usize = 16;
 /// The messages that have counts in a large room.
-pub const LARGE_MESSAGES_MAX: usize = 200;
+pub(crate) const LARGE_MESSAGES_MAX: usize = 200;
 
 #[derive(Debug, Default)]
-pub struct ReceiptLog {
+pub(crate) struct ReceiptLog {
     messages: VecDeque<MessageReceipts>,
     /// Invariant: `messages` holds every undeleted message after this seq.
     complete_after: u64,

@@ -8,7 +8,7 @@ use cluster::NodeId;
 use schema::peer::UserFilter;
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct RemoteSubscriptions {
+pub(crate) struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.
     pub remote_subscribers: Vec<NodeId>,
     /// The nodes where no connection displays the room, each with its connected members. A former follower stays until it subscribes again.
@@ -23,7 +23,7 @@ pub struct RemoteSubscriptions {
 
 /// How to handle events from another node.
 #[derive(Debug, PartialEq, Eq)]
-pub enum EventsAction {
+pub(crate) enum EventsAction {
     /// This node does not subscribe to the sender: unsubscribe.
     Unwanted,
     /// There is a gap: subscribe again from this head.
@@ -34,7 +34,7 @@ pub enum EventsAction {
 
 /// How to handle the view that confirms a subscription.
 #[derive(Debug, PartialEq, Eq)]
-pub enum ViewAction {
+pub(crate) enum ViewAction {
     /// This node does not subscribe to the sender: unsubscribe.
     Unwanted,
     /// The local view is newer: keep it.

@@ -69,7 +69,7 @@ impl SentState {
     }
 
     /// Must be followed by `end_fetch`.
-    pub fn start_fetch(&mut self, connection: ConnectionId, is_room_list: bool) -> Changes {
+    pub(crate) fn start_fetch(&mut self, connection: ConnectionId, is_room_list: bool) -> Changes {
         let fetches = self.fetches.entry(connection).or_default();
         fetches.count += 1;
         fetches.room_lists += u32::from(is_room_list);
@@ -80,7 +80,7 @@ impl SentState {
         self.fetches.get(&connection).map(|fetches| fetches.changes).unwrap_or_default()
     }
 
-    pub fn end_fetch(&mut self, connection: ConnectionId, is_room_list: bool) -> Changes {
+    pub(crate) fn end_fetch(&mut self, connection: ConnectionId, is_room_list: bool) -> Changes {
         let fetches = self.fetches.get_mut(&connection).expect("the fetch was started");
         fetches.count -= 1;
         fetches.room_lists -= u32::from(is_room_list);
@@ -93,30 +93,30 @@ impl SentState {
     }
 
     /// Returns false if the connection's room list is not being fetched.
-    pub fn outdate_room_list(&mut self, connection: ConnectionId) -> bool {
+    pub(crate) fn outdate_room_list(&mut self, connection: ConnectionId) -> bool {
         let fetches = self.fetches.get_mut(&connection).filter(|fetches| fetches.room_lists > 0);
         fetches.map(|fetches| fetches.changes.memberships += 1).is_some()
     }
 
     /// The connection has sent a marker or an unread flag, or has been sent one.
-    pub fn on_marker(&mut self, connection: ConnectionId, room: RoomId) {
+    pub(crate) fn on_marker(&mut self, connection: ConnectionId, room: RoomId) {
         self.forget_digest(connection, room);
         self.on_own_state_change(connection);
     }
 
     /// The connection has sent a draft, or has been sent one.
-    pub fn on_draft(&mut self, connection: ConnectionId, room: RoomId, text: &str) {
+    pub(crate) fn on_draft(&mut self, connection: ConnectionId, room: RoomId, text: &str) {
         self.set_draft(connection, room, text);
         self.on_own_state_change(connection);
     }
 
-    pub fn on_room_state(&mut self, connection: ConnectionId, room: RoomId, draft: &str) {
+    pub(crate) fn on_room_state(&mut self, connection: ConnectionId, room: RoomId, draft: &str) {
         self.forget_digest(connection, room);
         self.set_draft(connection, room, draft);
     }
 
     /// The connection has been sent a marker that was moved past expired messages.
-    pub fn on_skipped(&mut self, connection: ConnectionId, user: UserId, room: RoomId, marker: ReadMarker) {
+    pub(crate) fn on_skipped(&mut self, connection: ConnectionId, user: UserId, room: RoomId, marker: ReadMarker) {
         if self.connections.contains_key(&connection) {
             let (_, markers) = self.skipped.entry(connection).or_insert_with(|| (user, FastMap::default()));
             let highest = markers.entry(room).or_default();
@@ -127,7 +127,7 @@ impl SentState {
     }
 
     /// Raises the user's own marker in the frame to the one of `on_skipped`, because such a frame replaces the client's read state.
-    pub fn skip_expired(&self, connection: ConnectionId, frame: &mut ServerEvent) {
+    pub(crate) fn skip_expired(&self, connection: ConnectionId, frame: &mut ServerEvent) {
         let Some((user, markers)) = self.skipped.get(&connection) else { return };
         let above = |room: RoomId, seq: u64| markers.get(&room).copied().filter(|marker| marker.seq > seq);
         match frame {
@@ -148,7 +148,7 @@ impl SentState {
     }
 
     /// Records the rooms of `ready`. It precedes the changes that have passed since the connection opened, so those stay in force.
-    pub fn on_initial_sync(&mut self, connection: ConnectionId, rooms: &[SessionRoom]) {
+    pub(crate) fn on_initial_sync(&mut self, connection: ConnectionId, rooms: &[SessionRoom]) {
         if rooms.len() > SINGLE_DIGEST_ROOMS_MAX && self.connections.contains_key(&connection) {
             self.digests.insert(connection, vec![UNKNOWN; rooms.len() / ROOMS_PER_DIGEST].into());
         }

@@ -14,7 +14,7 @@ use crate::history::apply_edit;
 use crate::journal::weight;
 
 /// Beyond these limits, viewers get only the pins of the newest messages.
-pub const PINS_MAX: usize = 50;
+pub(crate) const PINS_MAX: usize = 50;
 const PINS_BYTES_MAX: usize = 128 * 1024;
 /// A read is repeated if more events than this arrive during it.
 const RECORDED_MAX: usize = 10_000;
@@ -124,7 +124,7 @@ impl Summary {
     }
 
     /// Returns the pins to announce. `loaded` is `None` if the read failed.
-    pub fn end_read(&mut self, wanted: &Wanted, loaded: Option<Loaded>) -> Vec<Pin> {
+    pub(crate) fn end_read(&mut self, wanted: &Wanted, loaded: Option<Loaded>) -> Vec<Pin> {
         let (Some(recorded), Some(Loaded { mut totals, mut pins })) = (self.recorded.take(), loaded) else { return Vec::new() };
         for event in &recorded {
             totals.count(event);

@@ -135,7 +135,7 @@ impl Totals {
         self.changed.iter().rev().copied().filter(|seq| !self.is_known(*seq)).take(CHANGES_MAX)
     }
 
-    pub fn has_changes(&self) -> bool {
+    pub(crate) fn has_changes(&self) -> bool {
         self.changed.iter().any(|seq| self.is_known(*seq))
     }
 
@@ -154,7 +154,7 @@ impl Totals {
     }
 
     /// The seqs from `from` on that may have reactions.
-    pub fn seqs_from(&self, from: u64) -> impl Iterator<Item = u64> {
+    pub(crate) fn seqs_from(&self, from: u64) -> impl Iterator<Item = u64> {
         self.messages.range(from..).map(|(seq, _)| *seq)
     }
 

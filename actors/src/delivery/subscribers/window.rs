@@ -210,19 +210,19 @@ impl Window {
     }
 
     /// Whether all events after `after` are in memory.
-    pub fn can_replay(&self, after: u64, head: u64) -> bool {
+    pub(crate) fn can_replay(&self, after: u64, head: u64) -> bool {
         after <= head && head - after <= self.all.events.len() as u64
     }
 
-    pub fn events_after(&self, after: u64) -> Vec<Event> {
+    pub(crate) fn events_after(&self, after: u64) -> Vec<Event> {
         self.all.after(after)
     }
 
-    pub fn can_replay_without_reactions(&self, after: u64) -> bool {
+    pub(crate) fn can_replay_without_reactions(&self, after: u64) -> bool {
         (self.others.floor..=self.head()).contains(&after)
     }
 
-    pub fn events_without_reactions(&self, after: u64) -> Vec<Event> {
+    pub(crate) fn events_without_reactions(&self, after: u64) -> Vec<Event> {
         self.others.after(after)
     }
 
@@ -230,25 +230,25 @@ impl Window {
         self.all.last_seq()
     }
 
-    pub fn message_seqs(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn message_seqs(&self) -> impl Iterator<Item = u64> {
         self.messages.keys().copied()
     }
 
     /// The window holds every undeleted message from this seq on.
-    pub fn oldest_message(&self) -> u64 {
+    pub(crate) fn oldest_message(&self) -> u64 {
         self.message_seqs().next().unwrap_or(self.head() + 1)
     }
 
-    pub fn evict_totals(&mut self) {
+    pub(crate) fn evict_totals(&mut self) {
         self.summary.evict(self.oldest_message());
     }
 
-    pub fn has_unannounced_seqs(&self) -> bool {
+    pub(crate) fn has_unannounced_seqs(&self) -> bool {
         self.announced < self.head()
     }
 
     /// Returns the first and last seq of the reactions since the last other event, which the caller must announce.
-    pub fn announce_seqs(&mut self) -> (u64, u64) {
+    pub(crate) fn announce_seqs(&mut self) -> (u64, u64) {
         self.announced = self.head();
         (self.others.last_seq() + 1, self.announced)
     }
@@ -264,12 +264,12 @@ impl Window {
         author.ordinal + RECENT_MESSAGES as u64 > self.ordinal
     }
 
-    pub fn wants_names(&self) -> bool {
+    pub(crate) fn wants_names(&self) -> bool {
         !self.wanted.is_empty()
     }
 
     /// The authors whose names must be read and passed to `set_names`.
-    pub fn take_wanted(&mut self) -> Vec<UserId> {
+    pub(crate) fn take_wanted(&mut self) -> Vec<UserId> {
         let mut wanted = std::mem::take(&mut self.wanted);
         wanted.sort_unstable();
         wanted.dedup();
@@ -282,7 +282,7 @@ impl Window {
     }
 
     /// Makes the next message of each of these authors request the name again.
-    pub fn forget_authors(&mut self, users: &[UserId]) {
+    pub(crate) fn forget_authors(&mut self, users: &[UserId]) {
         users.iter().for_each(|user| _ = self.authors.remove(user));
     }
 }

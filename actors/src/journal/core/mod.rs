@@ -176,11 +176,11 @@ impl Core {
     pub fn epoch(&self) -> u64 {
         self.epoch
     }
-    pub fn tail_events(&self) -> usize {
+    pub(crate) fn tail_events(&self) -> usize {
         self.tail_events
     }
     /// Returns the bytes that the append in flight will add to the tail.
-    pub fn in_flight_bytes(&self) -> usize {
+    pub(crate) fn in_flight_bytes(&self) -> usize {
         self.in_flight.as_ref().map_or(0, |f| f.bytes)
     }
     pub fn in_flight(&self) -> &[Arc<Event>] {

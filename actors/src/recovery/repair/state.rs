@@ -42,7 +42,7 @@ impl State {
     }
 
     /// All rows except the memberships of `users`.
-    pub fn rows_without(&self, room: RoomId, users: &[UserId]) -> Vec<Write> {
+    pub(crate) fn rows_without(&self, room: RoomId, users: &[UserId]) -> Vec<Write> {
         let mut rows = self.0.clone();
         for user in users {
             rows.remove(&MemberRow::key_of(room, *user));

@@ -62,7 +62,7 @@ impl StoredRoom<'_> {
     }
 
     /// Whether the summary is unreadable or differs from the original rows, as of `head`.
-    pub async fn has_wrong_summary(self, head: u64) -> Result<bool, Error> {
+    pub(crate) async fn has_wrong_summary(self, head: u64) -> Result<bool, Error> {
         let stored = match self.records.fetch::<RoomSummary>(RoomSummary::key_of(self.slot, self.id)).await {
             Err(Error::Corrupt(_)) => return Ok(true),
             stored => stored?,
@@ -73,7 +73,7 @@ impl StoredRoom<'_> {
     }
 
     /// The room can gain another summary after its next event.
-    pub async fn delete_summary(self, head: u64) -> Result<(), Error> {
+    pub(crate) async fn delete_summary(self, head: u64) -> Result<(), Error> {
         let key = RoomSummary::key_of(self.slot, self.id);
         let stored = empty_if_damaged(self.records.get(key.clone()).await)?;
         let stamp = RoomSummary::stamp_at(head).max(stored.map_or(0, |row| row.stamp));

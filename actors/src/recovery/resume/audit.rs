@@ -81,7 +81,7 @@ impl Audit {
         true
     }
 
-    pub fn has_reached_end(&self) -> bool {
+    pub(crate) fn has_reached_end(&self) -> bool {
         self.last >= self.extent.end().seq
     }
 

@@ -52,7 +52,7 @@ struct Header {
     rebuilt_rooms: usize,
 }
 
-pub struct Checkpoints<'a> {
+pub(crate) struct Checkpoints<'a> {
     records: &'a dyn Records,
     options: ResumeOptions<'a>,
     receipt: Key,

@@ -10,7 +10,7 @@ use schema::{RoomKind, RoomSettings, UserId};
 use serde::{Deserialize, Serialize};
 
 /// A rebuild only adds rows to these tables. An intact room has more rows there than history explains, such as a deleted message's mentions.
-pub const INDEXES: [Table; 3] = [Table::Mentions, Table::RequestKeys, Table::AuthorSpans];
+pub(crate) const INDEXES: [Table; 3] = [Table::Mentions, Table::RequestKeys, Table::AuthorSpans];
 
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Checksum {
@@ -29,18 +29,18 @@ impl Checksum {
         }
     }
 
-    pub fn differing_indexes(&self, other: &Self) -> Vec<Table> {
+    pub(crate) fn differing_indexes(&self, other: &Self) -> Vec<Table> {
         (0..INDEXES.len()).filter(|index| self.indexes[*index] != other.indexes[*index]).map(|index| INDEXES[index]).collect()
     }
 }
 
-pub fn key_hash(key: &Key) -> u64 {
+pub(crate) fn key_hash(key: &Key) -> u64 {
     hash(key)
 }
 
 /// What a summary copies from the room's other rows.
 #[derive(Serialize)]
-pub struct SummaryContent {
+pub(crate) struct SummaryContent {
     pub kind: RoomKind,
     pub pair: Option<(UserId, UserId)>,
     pub settings: RoomSettings,

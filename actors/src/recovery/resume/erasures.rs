@@ -11,7 +11,7 @@ use crate::recovery::repair::{PAGE_ROWS, next_page};
 /// Far more than the ages of a snapshot's tables differ.
 const RECENT_MS: u64 = 24 * 3_600_000;
 
-pub async fn reopen_recent(records: &dyn Records) -> Result<(), Error> {
+pub(crate) async fn reopen_recent(records: &dyn Records) -> Result<(), Error> {
     let mut erasures = Vec::new();
     for shard in 0..ErasureRow::SHARDS {
         let mut next = Some(Range::all(ErasureRow::partition(shard), PAGE_ROWS));

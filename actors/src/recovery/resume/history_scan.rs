@@ -22,7 +22,7 @@ use crate::recovery::repair::Repair;
 const OPEN_AUDITS_MAX: usize = 128;
 
 /// Removes the intact rooms that have one history partition and no retention. It needs the whole survey, and writes nothing.
-pub async fn skip_small_rooms(resumption: Resumption<'_>, old: &Installation, progress: &mut Progress) -> Result<(), Error> {
+pub(crate) async fn skip_small_rooms(resumption: Resumption<'_>, old: &Installation, progress: &mut Progress) -> Result<(), Error> {
     let Some(mut pages) = resumption.records.table_pages(Table::History) else { return Ok(()) };
     let total = progress.rooms.len();
     let mut passed = 0;

@@ -17,7 +17,7 @@ use crate::recovery::repair::{Repair, State, read_each};
 const LEAD_MAX: u64 = 1 << 20;
 
 /// The rows of `state` must have been written. Returns the room's new end if there are such removals; the room then needs another repair.
-pub async fn record_hidden_removals(repair: Repair<'_>, state: &State) -> Result<Option<Position>, Error> {
+pub(crate) async fn record_hidden_removals(repair: Repair<'_>, state: &State) -> Result<Option<Position>, Error> {
     let room = repair.room;
     let members = state.members();
     let keys: Vec<Key> = members.iter().flat_map(keys_of).collect();
@@ -69,7 +69,7 @@ async fn probe(records: &dyn Records, member: &MemberRow, end: u64) -> Result<u6
 }
 
 /// The stored count may come from a lost event. Replacing it takes a higher stamp, and so an event.
-pub async fn correct_size(repair: Repair<'_>, state: &State) -> Result<(), Error> {
+pub(crate) async fn correct_size(repair: Repair<'_>, state: &State) -> Result<(), Error> {
     let room = repair.room;
     let members = state.members().len() as u32;
     let Some(end) = room.head().await? else { return Ok(()) };

@@ -15,7 +15,7 @@ use crate::recovery::repair::StoredRoom;
 const PAGE_EVENTS: u64 = 512;
 
 /// Projects history up to `end` again. Returns `end`, or a higher seq that an erasure's stamp names.
-pub async fn reproject(room: StoredRoom<'_>, end: u64) -> Result<u64, Error> {
+pub(crate) async fn reproject(room: StoredRoom<'_>, end: u64) -> Result<u64, Error> {
     let floor = room.floor().await?;
     let retention = room.records.fetch::<RetentionRow>(RetentionRow::key_of(room.id)).await?.map(|(row, _)| row).unwrap_or_default();
     let mut highest = end;
@@ -51,12 +51,12 @@ pub async fn reproject(room: StoredRoom<'_>, end: u64) -> Result<u64, Error> {
 }
 
 /// Whether retention has recorded the message as expired. A range may stay `pending` after its deletion, so no sweep need return to it.
-pub fn is_swept(retention: &RetentionRow, seq: u64) -> bool {
+pub(crate) fn is_swept(retention: &RetentionRow, seq: u64) -> bool {
     retention.expired.iter().any(|range| range.after < seq && seq <= range.seq)
 }
 
 /// The other row that `Reader::redact` wrote with this event.
-pub fn redacted_copy(event: &Event, stamp: u64) -> Option<Write> {
+pub(crate) fn redacted_copy(event: &Event, stamp: u64) -> Option<Write> {
     match &event.body {
         EventBody::Delete { .. } => Some(Write::put(&Annotation(event.clone()), stamp)),
         EventBody::Created { settings, .. } | EventBody::Settings(settings) => {

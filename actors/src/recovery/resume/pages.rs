@@ -11,7 +11,7 @@ use crate::recovery::repair::{PAGE_ROWS, next_page};
 /// The partition of a request key: a room and a user. A database lists it with the sort key appended.
 const REQUEST_PARTITION_BYTES: usize = 32;
 
-pub struct TablePages<'a> {
+pub(crate) struct TablePages<'a> {
     records: &'a dyn Records,
     /// Without it, partitions are listed and then read.
     scan: Option<RowPages<'a>>,

@@ -75,7 +75,7 @@ impl Extent {
     }
 
     /// The survey leaves history's last row to the rebuild if another table refers to the same bucket.
-    pub async fn with_last_event(mut self, records: &dyn Records, room: RoomId) -> Result<Self, Error> {
+    pub(crate) async fn with_last_event(mut self, records: &dyn Records, room: RoomId) -> Result<Self, Error> {
         let rows = scan_readable(records, vec![last_row(HistoryRow::key_of(room, self.seq))]).await?;
         for reference in rows.iter().flatten().filter_map(Reference::of) {
             self.include(Table::History, &reference);
@@ -187,7 +187,7 @@ fn last_row(partition: Key) -> Range {
 }
 
 /// The room whose ID starts this part of a key.
-pub fn room_in(part: &[u8]) -> Option<RoomId> {
+pub(crate) fn room_in(part: &[u8]) -> Option<RoomId> {
     Uuid::from_slice(part.get(..size_of::<RoomId>())?).ok().map(RoomId)
 }
 
@@ -225,7 +225,7 @@ fn add(rooms: &mut BTreeMap<RoomId, Extent>, row: &Row) {
 
 /// Deletes the rows of lost events that would do harm: a request key acknowledges a retry without running it, and a room list entry
 /// admits a user whom the room does not know. `lost` must be sorted.
-pub async fn remove_lost_references(resumption: Resumption<'_>, lost: &[LostEvents]) -> Result<(), Error> {
+pub(crate) async fn remove_lost_references(resumption: Resumption<'_>, lost: &[LostEvents]) -> Result<(), Error> {
     if lost.is_empty() {
         return Ok(());
     }

@@ -19,7 +19,7 @@ impl UndecidedRequest {
         Self { request, facts: Facts::new(), retries: Vec::new() }
     }
     /// Whether `other` is a retry of this request: identical except for its per-connection ID.
-    pub fn is_same_request(&self, other: &RoomRequest) -> bool {
+    pub(crate) fn is_same_request(&self, other: &RoomRequest) -> bool {
         self.request.header == RequestHeader { id: self.request.header.id, ..other.header } && self.request.command == other.command
     }
     pub fn tokens(&self) -> impl Iterator<Item = u64> {

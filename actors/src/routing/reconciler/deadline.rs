@@ -14,7 +14,7 @@ const LATE_SLOWDOWN: u32 = 6;
 const _: () = assert!(RESEND_SECONDS.is_multiple_of(STALL_SECONDS) && REPORT_SECONDS.is_multiple_of(STALL_SECONDS));
 
 #[derive(Debug, Default)]
-pub struct Deadline {
+pub(crate) struct Deadline {
     /// The recipient of the latest request.
     owner: Option<NodeId>,
     has_new_request: bool,
@@ -31,7 +31,7 @@ struct Wait {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OwnerState {
+pub(crate) enum OwnerState {
     Linked,
     /// Linked, but load on either side can explain a slow response.
     Late,

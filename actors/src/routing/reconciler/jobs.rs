@@ -141,7 +141,7 @@ impl Jobs {
     }
 
     /// Adds a job for a slot that the caller has just found unavailable.
-    pub fn add_after_failure(&mut self, slot: SlotId, job: Job, now_ms: u64) {
+    pub(crate) fn add_after_failure(&mut self, slot: SlotId, job: Job, now_ms: u64) {
         self.slots.entry(slot).or_insert_with(|| Slot { failure: Some(SlotFailure::since(now_ms)), ..Slot::default() });
         self.add(slot, job, Details::default());
     }
@@ -151,12 +151,12 @@ impl Jobs {
     }
 
     /// Whether other work should not wait for the slot's owner.
-    pub fn is_unserved(&self, slot: SlotId) -> bool {
+    pub(crate) fn is_unserved(&self, slot: SlotId) -> bool {
         self.slots.get(&slot).and_then(|slot| slot.failure.as_ref()).is_some_and(|trouble| trouble.is_unserved)
     }
 
     /// The matching slots have a new owner or a new link, so their next attempt need not wait.
-    pub fn on_new_route(&mut self, is_affected: impl Fn(SlotId) -> bool, now_ms: u64) {
+    pub(crate) fn on_new_route(&mut self, is_affected: impl Fn(SlotId) -> bool, now_ms: u64) {
         for (_, slot) in self.slots.iter_mut().filter(|(id, slot)| slot.failure.is_some() && is_affected(**id)) {
             slot.mark_stale_jobs(&mut self.jobs, now_ms);
             slot.failure = Some(SlotFailure::since(now_ms));
@@ -227,7 +227,7 @@ impl Jobs {
     }
 
     /// When a backoff ends next.
-    pub fn next_retry_ms(&self, now_ms: u64) -> Option<u64> {
+    pub(crate) fn next_retry_ms(&self, now_ms: u64) -> Option<u64> {
         let troubles = self.slots.values().filter_map(|slot| slot.failure.as_ref());
         troubles.map(|trouble| trouble.retry_ms).filter(|retry_ms| *retry_ms > now_ms).min()
     }

@@ -59,17 +59,17 @@ impl Ledger {
 
     /// Whether the peer's subscriptions outlive their link. The peer may have restarted and reused its connection IDs, so nothing must be
     /// sent to its connections.
-    pub fn is_keeping(&self) -> bool {
+    pub(crate) fn is_keeping(&self) -> bool {
         self.kept_since_ms.is_some()
     }
 
     /// Whether the peer's sessions may no longer replay what they sent to this node's connections during an interruption.
-    pub fn is_outage_long(&self, now_ms: u64) -> bool {
+    pub(crate) fn is_outage_long(&self, now_ms: u64) -> bool {
         now_ms < self.long_outage_until_ms || self.outage_ms(now_ms) >= LONG_OUTAGE_MS
     }
 
     /// Counts a message, whether or not the link accepts it. `log` must follow for each of its changes.
-    pub fn count_sent(&mut self) {
+    pub(crate) fn count_sent(&mut self) {
         self.sent += 1;
     }
 
@@ -86,14 +86,14 @@ impl Ledger {
     }
 
     /// Counts a message other than `Begin`.
-    pub fn count_received(&mut self, bytes: usize) {
+    pub(crate) fn count_received(&mut self, bytes: usize) {
         // A message that overtook `Begin` must not stand in for a lost one.
         self.received += u64::from(self.is_receiving);
         self.unacknowledged_bytes = self.unacknowledged_bytes.saturating_add(bytes);
     }
 
     /// Must be called once a second.
-    pub fn take_acknowledgement(&mut self) -> Option<PeerMessage> {
+    pub(crate) fn take_acknowledgement(&mut self) -> Option<PeerMessage> {
         let process = self.peer?;
         if !self.is_linked() || self.unacknowledged_bytes < ACKNOWLEDGE_BYTES {
             return None;
@@ -119,17 +119,17 @@ impl Ledger {
         }
     }
 
-    pub fn on_begin_sent(&mut self) {
+    pub(crate) fn on_begin_sent(&mut self) {
         self.is_sending = true;
     }
 
-    pub fn on_outbound_ended(&mut self, now_ms: u64) {
+    pub(crate) fn on_outbound_ended(&mut self, now_ms: u64) {
         self.is_sending = false;
         self.interrupted_ms.get_or_insert(now_ms);
     }
 
     /// If the peer's subscriptions must be dropped before its next message is handled, returns when their link ended.
-    pub fn on_begin(&mut self, position: Position, now_ms: u64) -> Option<u64> {
+    pub(crate) fn on_begin(&mut self, position: Position, now_ms: u64) -> Option<u64> {
         self.is_receiving = true;
         let is_resumed = self.peer.replace(position.process) == Some(position.process);
         if !is_resumed {
@@ -151,7 +151,7 @@ impl Ledger {
         Some(kept_since_ms)
     }
 
-    pub fn on_inbound_ended(&mut self, now_ms: u64) {
+    pub(crate) fn on_inbound_ended(&mut self, now_ms: u64) {
         self.is_receiving = false;
         self.interrupted_ms.get_or_insert(now_ms);
         self.kept_since_ms.get_or_insert(now_ms);
@@ -201,7 +201,7 @@ impl Ledger {
 }
 
 /// Visits what must be renewed if the message is lost.
-pub fn changes_of(message: &PeerMessage, visit: &mut dyn FnMut(TopicChange)) {
+pub(crate) fn changes_of(message: &PeerMessage, visit: &mut dyn FnMut(TopicChange)) {
     use TopicChange::{Request, Update};
     match message {
         PeerMessage::Subscribe { room, .. } | PeerMessage::Unsubscribe { room } => visit(Request(Topic::Room(*room))),

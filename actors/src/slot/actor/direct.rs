@@ -20,7 +20,7 @@ use crate::journal::Submitter;
 use crate::journal::budget::Reservation;
 use crate::journal::core::{Effect, Input};
 
-pub struct SharedState {
+pub(crate) struct SharedState {
     actor: ActorRef<SlotMessage>,
     locked: Mutex<Locked>,
     /// The submissions in the mailbox. It falls only under the lock.

@@ -29,7 +29,7 @@ use direct::SharedState;
 const BACKOFF_MS: Backoff<u64> = Backoff::new(20, 1_000);
 const PLACEMENT_DELAY: Duration = Duration::from_millis(5);
 
-pub struct SlotActor;
+pub(crate) struct SlotActor;
 
 pub struct State {
     ctx: Arc<SlotContext>,

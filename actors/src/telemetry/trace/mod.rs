@@ -95,11 +95,11 @@ impl Tracer {
     }
 
     /// Forces tracing of an upcoming request, as a child of the caller's span.
-    pub fn set_parent(&self, user: UserId, header: &RequestHeader, parent: Parent) {
+    pub(crate) fn set_parent(&self, user: UserId, header: &RequestHeader, parent: Parent) {
         self.update(|traces| traces.force(Subject { cmid: header.cmid, room: header.room, user }, Some(parent)));
     }
     /// Records the arrival of a client's request.
-    pub fn record_received(&self, user: UserId, header: &RequestHeader) {
+    pub(crate) fn record_received(&self, user: UserId, header: &RequestHeader) {
         let is_in_sample = self.is_in_sample(header.cmid);
         if !is_in_sample && !self.has_forced.load(Ordering::Relaxed) {
             return;
@@ -116,7 +116,7 @@ impl Tracer {
         });
     }
     /// Records the arrival of a request that node `from` forwarded. `traced` lists the messages for which that node forces tracing.
-    pub fn record_forwarded(&self, from: u64, user: UserId, header: &RequestHeader, traced: &[TracedMessage]) {
+    pub(crate) fn record_forwarded(&self, from: u64, user: UserId, header: &RequestHeader, traced: &[TracedMessage]) {
         let subject = Subject { cmid: header.cmid, room: header.room, user };
         self.force_if_flagged(subject, traced);
         if self.is_traced(header.cmid) {
@@ -124,7 +124,7 @@ impl Tracer {
         }
     }
     /// Forces tracing of the remote events that are listed in `traced`.
-    pub fn on_remote_events(&self, events: &[Event], traced: &[TracedMessage]) {
+    pub(crate) fn on_remote_events(&self, events: &[Event], traced: &[TracedMessage]) {
         if !traced.is_empty() {
             events.iter().for_each(|event| self.force_if_flagged(subject(event), traced));
         }
@@ -135,23 +135,23 @@ impl Tracer {
         }
     }
 
-    pub fn record_event(&self, event: &Event, step: impl FnOnce() -> Step) {
+    pub(crate) fn record_event(&self, event: &Event, step: impl FnOnce() -> Step) {
         if self.is_traced(event.cmid) {
             self.update(|traces| traces.record(subject(event), Some(event.seq), TraceStep { at_us: now_us(), step: step() }));
         }
     }
     /// Adds a step to a message that already has a trace on this node.
-    pub fn record_step(&self, cmid: Cmid, step: Step) {
+    pub(crate) fn record_step(&self, cmid: Cmid, step: Step) {
         if self.is_traced(cmid) {
             self.update(|traces| traces.record_if_present(cmid, TraceStep { at_us: now_us(), step }));
         }
     }
-    pub fn record_read(&self, room: RoomId, user: UserId, upto: u64) {
+    pub(crate) fn record_read(&self, room: RoomId, user: UserId, upto: u64) {
         self.traces.lock().record_read(room, user, upto, now_us());
     }
 
     /// Returns the forced-tracing flags to send to the next node with these messages.
-    pub fn flags_for(&self, cmids: impl Iterator<Item = Cmid>) -> Vec<TracedMessage> {
+    pub(crate) fn flags_for(&self, cmids: impl Iterator<Item = Cmid>) -> Vec<TracedMessage> {
         if !self.has_forced.load(Ordering::Relaxed) {
             return Vec::new();
         }
@@ -175,7 +175,7 @@ impl Tracer {
         self.traces.lock().newest().take(max).cloned().collect()
     }
     /// Returns up to `max` traces that started before `before_us`. Each trace is returned only once.
-    pub fn take_for_export(&self, before_us: u64, max: usize) -> Vec<Trace> {
+    pub(crate) fn take_for_export(&self, before_us: u64, max: usize) -> Vec<Trace> {
         self.traces.lock().take_for_export(before_us, max)
     }
 }

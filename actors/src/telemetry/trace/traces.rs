@@ -47,11 +47,11 @@ impl Traces {
         self.order.len()
     }
     /// Returns whether anything is traced in addition to the sample.
-    pub fn has_forced(&self) -> bool {
+    pub(crate) fn has_forced(&self) -> bool {
         !self.targets.is_empty() || self.forced > 0
     }
 
-    pub fn add_target(&mut self, target: TraceTarget, until_us: u64) {
+    pub(crate) fn add_target(&mut self, target: TraceTarget, until_us: u64) {
         self.targets.retain(|(other, _)| *other != target);
         self.targets.push_back((target, until_us));
         while self.targets.len() > TARGETS_MAX {
@@ -73,7 +73,7 @@ impl Traces {
         entry.trace.parent = entry.trace.parent.or(parent);
         self.forced += usize::from(!was_forced);
     }
-    pub fn is_forced(&self, cmid: Cmid) -> bool {
+    pub(crate) fn is_forced(&self, cmid: Cmid) -> bool {
         self.by_cmid.get(&cmid).is_some_and(|entry| entry.is_forced)
     }
     pub fn flag(&self, cmid: Cmid) -> Option<TracedMessage> {
@@ -90,13 +90,13 @@ impl Traces {
             self.steps_dropped += 1;
         }
     }
-    pub fn record_if_present(&mut self, cmid: Cmid, recorded: TraceStep) {
+    pub(crate) fn record_if_present(&mut self, cmid: Cmid, recorded: TraceStep) {
         if let Some(Trace { room, user, .. }) = self.by_cmid.get(&cmid).map(|entry| &entry.trace) {
             self.record(Subject { cmid, room: *room, user: *user }, None, recorded);
         }
     }
     /// Records that a user has read a room up to `upto`. Only the first readers of the room's newest messages are recorded.
-    pub fn record_read(&mut self, room: RoomId, user: UserId, upto: u64, at_us: u64) {
+    pub(crate) fn record_read(&mut self, room: RoomId, user: UserId, upto: u64, at_us: u64) {
         const READERS_MAX: usize = 16;
         const NEWEST_MAX: usize = 64;
         for cmid in self.by_room.get(&room).into_iter().flatten().rev().take(NEWEST_MAX) {
@@ -120,7 +120,7 @@ impl Traces {
         self.order.iter().rev().filter_map(|cmid| self.by_cmid.get(cmid)).map(|entry| &entry.trace)
     }
     /// Returns up to `max` traces that started before `before_us` and have not been exported yet.
-    pub fn take_for_export(&mut self, before_us: u64, max: usize) -> Vec<Trace> {
+    pub(crate) fn take_for_export(&mut self, before_us: u64, max: usize) -> Vec<Trace> {
         let ready = |cmid: &&Cmid| {
             let first = self.by_cmid[*cmid].trace.steps.first();
             first.is_none_or(|first| first.at_us < before_us)

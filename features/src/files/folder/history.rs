@@ -7,7 +7,7 @@ use schema::{ErrorCode, FileId};
 
 const VERSIONS_MAX: usize = 100;
 /// Deletions are always accepted and can double this, which still fits in a row.
-pub const SHARD_BYTES_MAX: usize = 384 << 10;
+pub(crate) const SHARD_BYTES_MAX: usize = 384 << 10;
 
 /// Returns the path's latest version, which is an existing one if the path already has the wanted content.
 pub fn append(

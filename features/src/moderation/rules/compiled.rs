@@ -17,7 +17,7 @@ use regex_automata::{Input, meta};
 use store::memory::{Holder, Kind, register};
 
 /// What the patterns and word lists of one scope may take when they are saved.
-pub const SCOPE_BYTES_MAX: usize = 32 << 20;
+pub(crate) const SCOPE_BYTES_MAX: usize = 32 << 20;
 /// Leaves room for the largest scope and its scratch space, which would otherwise be compiled again for each message.
 const CACHE_BYTES_MIN: u64 = SCOPE_BYTES_MAX as u64 * 3 / 2;
 const NFA_BYTES_MAX: usize = 10 << 20;
@@ -50,7 +50,7 @@ impl Source {
     }
 }
 
-pub enum Program {
+pub(crate) enum Program {
     /// With the scratch space of earlier searches. The library's own pool of it cannot be measured.
     Pattern(meta::Regex, Mutex<Vec<meta::Cache>>),
     Literals(AhoCorasick),
@@ -119,7 +119,7 @@ impl Program {
     }
 }
 
-pub struct Compiled {
+pub(crate) struct Compiled {
     source: Arc<Source>,
     program: ArcSwapOption<Program>,
     /// Of the program, without scratch space, so that it is the same on every node.

@@ -85,7 +85,7 @@ struct Flood {
     exempt_rooms: Vec<RoomId>,
 }
 
-pub struct Floods(Vec<Flood>);
+pub(crate) struct Floods(Vec<Flood>);
 
 impl Floods {
     pub fn new(rules: &[ModerationRule]) -> Self {

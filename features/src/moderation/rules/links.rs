@@ -50,7 +50,7 @@ impl Links {
 }
 
 /// The domain that a rule's value names.
-pub fn parse_domain(value: &str) -> Option<String> {
+pub(crate) fn parse_domain(value: &str) -> Option<String> {
     let url = parse(value.trim_start_matches(['*', '.'])).filter(|url| url.path() == "/");
     url.and_then(host).filter(|domain| !domain.contains(['*', ',']))
 }

@@ -43,7 +43,7 @@ impl Profanity {
         Self(filters)
     }
 
-    pub fn complexity(&self) -> usize {
+    pub(crate) fn complexity(&self) -> usize {
         COMPLEXITY * self.0.len()
     }
 

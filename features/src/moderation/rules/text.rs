@@ -21,12 +21,12 @@ static REFERENCE: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("<([@#])[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}").expect("the pattern is valid"));
 
 /// Removes the ids from mentions and channel links. Their random digits would match patterns, such as one for phone numbers.
-pub fn without_ids(text: &str) -> Cow<'_, str> {
+pub(crate) fn without_ids(text: &str) -> Cow<'_, str> {
     REFERENCE.replace_all(text, "<$1")
 }
 
 /// The text without Markdown delimiters, which can split a word or phrase invisibly. `None` if it has none.
-pub fn without_formatting(text: &str) -> Option<String> {
+pub(crate) fn without_formatting(text: &str) -> Option<String> {
     text.contains(FORMATTING).then(|| text.replace(FORMATTING, ""))
 }
 
@@ -46,7 +46,7 @@ fn is_invisible(c: char) -> bool {
 }
 
 /// Thai, Lao, Burmese, Khmer, Japanese and Chinese have no spaces, so their letters form no word boundaries.
-pub fn continues_word(c: char) -> bool {
+pub(crate) fn continues_word(c: char) -> bool {
     c.is_alphanumeric() && !matches!(c, '\u{e00}'..='\u{eff}' | '\u{1000}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{3000}'..='\u{9fff}')
 }
 
@@ -61,7 +61,7 @@ struct Pattern {
     complexity: usize,
 }
 
-pub struct TextMatcher {
+pub(crate) struct TextMatcher {
     literals: Arc<Compiled>,
     needles: Vec<Needle>,
     patterns: Vec<Pattern>,

@@ -8,7 +8,7 @@ use schema::rest::{ModerationRule, RuleAction, RuleKind};
 use super::links::parse_domain;
 use crate::platform::word_list;
 
-pub const TIMEOUT_SECONDS_MAX: u32 = 28 * 24 * 3600;
+pub(crate) const TIMEOUT_SECONDS_MAX: u32 = 28 * 24 * 3600;
 const RULES_MAX: usize = 2_000;
 const PROFANITY_RULES_MAX: usize = 10;
 /// A scope's rules are one row.

@@ -255,7 +255,7 @@ impl Backlog {
     }
 
     /// Makes all retries due. Returns whether there are any.
-    pub fn retry_now(&mut self, now: u64) -> bool {
+    pub(crate) fn retry_now(&mut self, now: u64) -> bool {
         self.retries = self.retries.iter().map(|(due, room)| (now.min(*due), *room)).collect();
         !self.retries.is_empty()
     }
@@ -302,18 +302,18 @@ impl Backlog {
     }
 
     /// The slots whose work is all tracked, and a counter that rises whenever that may have stopped being true.
-    pub fn scanned_slots(&self) -> (Vec<SlotId>, u64) {
+    pub(crate) fn scanned_slots(&self) -> (Vec<SlotId>, u64) {
         let complete = (0..=u16::MAX).zip(&self.scans).filter(|(_, scan)| **scan == ScanState::Complete);
         (complete.map(|(slot, _)| SlotId(slot)).collect(), self.scan_requests)
     }
 
     /// Whether work that was known at `time` is unfinished, except in damaged rooms.
-    pub fn has_work_from(&self, time: u64) -> bool {
+    pub(crate) fn has_work_from(&self, time: u64) -> bool {
         self.rooms.values().any(|room| !room.is_damaged && room.waiting_since.is_some_and(|since| since <= time))
     }
 
     /// For each slot whose work is all tracked, the rooms that have events to process or a cursor to store.
-    pub fn unfinished_rooms(&self) -> Vec<Option<Vec<RoomId>>> {
+    pub(crate) fn unfinished_rooms(&self) -> Vec<Option<Vec<RoomId>>> {
         let mut by_slot: Vec<_> = self.scans.iter().map(|scan| (*scan == ScanState::Complete).then(Vec::new)).collect();
         for (id, room) in &self.rooms {
             if let Some(rooms) = &mut by_slot[usize::from(room.slot.0)] {
@@ -324,7 +324,7 @@ impl Backlog {
     }
 
     /// Picks the next slot to scan, round robin.
-    pub fn begin_scan(&mut self) -> Option<Scan> {
+    pub(crate) fn begin_scan(&mut self) -> Option<Scan> {
         let slots = self.scans.len();
         let mut order = (1..=slots).map(|step| (self.last_scanned + step) % slots);
         self.last_scanned = order.find(|slot| matches!(self.scans[*slot], ScanState::Needed { .. }))?;
@@ -332,7 +332,7 @@ impl Backlog {
     }
 
     /// Begins the scan of this slot, if it needs one.
-    pub fn join_scan(&mut self, slot: SlotId) -> Option<Scan> {
+    pub(crate) fn join_scan(&mut self, slot: SlotId) -> Option<Scan> {
         let state = &mut self.scans[usize::from(slot.0)];
         let ScanState::Needed { tracked_above } = *state else { return None };
         let scan = Scan { slot, tracked_above, request: self.scan_requests };
@@ -341,12 +341,12 @@ impl Backlog {
     }
 
     /// Has no effect if another scan was requested meanwhile.
-    pub fn end_scan(&mut self, scan: Scan, is_served: bool) {
+    pub(crate) fn end_scan(&mut self, scan: Scan, is_served: bool) {
         self.leave_scan(scan, if is_served { ScanState::Complete } else { ScanState::NotServed });
     }
 
     /// Has no effect if the scan has ended.
-    pub fn cancel_scan(&mut self, scan: Scan) {
+    pub(crate) fn cancel_scan(&mut self, scan: Scan) {
         self.leave_scan(scan, ScanState::Needed { tracked_above: scan.tracked_above });
     }
 
@@ -357,11 +357,11 @@ impl Backlog {
         }
     }
 
-    pub fn pending_scans(&self) -> usize {
+    pub(crate) fn pending_scans(&self) -> usize {
         self.scans.iter().filter(|scan| matches!(scan, ScanState::Needed { .. } | ScanState::Running(_))).count()
     }
 
-    pub fn scan_may_continue(&self, now: u64) -> bool {
+    pub(crate) fn scan_may_continue(&self, now: u64) -> bool {
         let retries = self.retries.iter().take(SCAN_QUEUE_MAX + 1).take_while(|(due, _)| *due <= now).count();
         !self.is_half_full() && self.queue.len() + retries <= SCAN_QUEUE_MAX
     }
@@ -371,17 +371,17 @@ impl Backlog {
     }
 
     /// When a checkpoint is needed. `None` if there is nothing to report or store.
-    pub fn checkpoint_due(&self) -> Option<u64> {
+    pub(crate) fn checkpoint_due(&self) -> Option<u64> {
         if self.is_active { Some(0) } else { self.skipped_due() }
     }
 
     /// When the cursors that only skipped unwanted events have to be stored: at once, if that frees scarce memory.
-    pub fn skipped_due(&self) -> Option<u64> {
+    pub(crate) fn skipped_due(&self) -> Option<u64> {
         let due = (self.tracked_since + SKIPPED_MS_MAX).min(self.tracked_since.max(self.last_commit) + SKIPPED_QUIET_MS);
         (!self.rooms.is_empty()).then_some(if self.is_half_full() { 0 } else { due })
     }
 
-    pub fn begin_checkpoint(&mut self, now: u64) -> Status {
+    pub(crate) fn begin_checkpoint(&mut self, now: u64) -> Status {
         let oldest = self.rooms.values().filter_map(|room| room.waiting_since).min();
         let pending_scans = self.pending_scans();
         self.is_active = oldest.is_some() || pending_scans > 0;
@@ -397,7 +397,7 @@ impl Backlog {
     }
 
     /// Keeps the cursors before their rooms' first deferred events, and removes those that are then already stored.
-    pub fn hold_back(&self, cursors: &mut Vec<Cursor>, deferred: &HashMap<RoomId, u64>) {
+    pub(crate) fn hold_back(&self, cursors: &mut Vec<Cursor>, deferred: &HashMap<RoomId, u64>) {
         cursors.retain_mut(|(_, id, seq)| {
             let Some(first) = deferred.get(id).filter(|first| **first <= *seq) else { return true };
             *seq = first - 1;
@@ -405,12 +405,12 @@ impl Backlog {
         });
     }
 
-    pub fn is_tracked(&self, id: RoomId) -> bool {
+    pub(crate) fn is_tracked(&self, id: RoomId) -> bool {
         self.rooms.contains_key(&id)
     }
 
     /// Whether the room's cursor is `seq`, and may be stored without a flush.
-    pub fn has_skipped_to(&self, id: RoomId, seq: u64) -> bool {
+    pub(crate) fn has_skipped_to(&self, id: RoomId, seq: u64) -> bool {
         self.rooms.get(&id).is_some_and(|room| room.cursor == Some(seq) && !room.has_unsaved_work)
     }
 
@@ -428,7 +428,7 @@ impl Backlog {
     }
 
     /// Records that all cursors as of `time` are stored.
-    pub fn saved_skipped(&mut self, time: u64) {
+    pub(crate) fn saved_skipped(&mut self, time: u64) {
         self.tracked_since = time;
     }
 }

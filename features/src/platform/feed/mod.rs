@@ -24,7 +24,7 @@ pub use barrier::barrier;
 pub(crate) use cursors::stored_cursor;
 pub use handover::hand_over;
 pub(crate) use members::Members;
-pub use seek::last_seq_before;
+pub(crate) use seek::last_seq_before;
 pub use worker::run;
 
 pub trait Consumer: Send + Sync + 'static {

@@ -5,7 +5,7 @@ use schema::RoomId;
 use crate::Host;
 
 /// The seq of the room's last event before `time`, at most `head`, or 0 if there is none.
-pub async fn last_seq_before(host: &Host, room: RoomId, head: u64, time: u64) -> anyhow::Result<u64> {
+pub(crate) async fn last_seq_before(host: &Host, room: RoomId, head: u64, time: u64) -> anyhow::Result<u64> {
     // Most rooms have had no event since, so the binary search tries the head first.
     let mut low = 0;
     let mut high = head;

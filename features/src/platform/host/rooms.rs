@@ -20,7 +20,7 @@ impl Host {
     }
 
     /// Like `room`, but cheap enough for every request: the owner answers from memory while the room has no new event.
-    pub async fn cached_room(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+    pub(crate) async fn cached_room(&self, room: RoomId) -> Result<Option<View>, store::Error> {
         self.node.cached_view(room).await
     }
 
@@ -34,7 +34,7 @@ impl Host {
     }
 
     /// Who may view the room without joining it. A missing or deleted room is closed.
-    pub async fn room_access(&self, room: RoomId) -> Result<RoomAccess, Error> {
+    pub(crate) async fn room_access(&self, room: RoomId) -> Result<RoomAccess, Error> {
         self.node.reader().access(room).await
     }
 

@@ -28,7 +28,7 @@ impl Bucket {
         Self((scale << SCALE_SHIFT) | (due / width(scale)))
     }
 
-    pub fn is_legacy(self) -> bool {
+    pub(crate) fn is_legacy(self) -> bool {
         self.0 >> SCALE_SHIFT == 0
     }
 

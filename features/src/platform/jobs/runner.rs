@@ -81,7 +81,7 @@ impl Runner {
     }
 
     /// Concurrently attempts the rows that are not finished, and adds them to `finished`.
-    pub async fn attempt_all(&self, rows: &[JobRow], finished: &mut Finished) -> Result<(), store::Error> {
+    pub(crate) async fn attempt_all(&self, rows: &[JobRow], finished: &mut Finished) -> Result<(), store::Error> {
         let attempts: Vec<_> = rows.iter().filter(|row| !finished.contains(&(row.id, row.attempt))).map(|row| self.attempt(row)).collect();
         try_join_all(attempts).await?;
         finished.extend(rows.iter().map(|row| (row.id, row.attempt)));

@@ -28,7 +28,8 @@ pub(crate) use refusal::is_code;
 pub use refusal::{Refusal, redact, retry_after, shorten_s3_error};
 use transport::{CONNECT_TIMEOUT, TIMEOUT, build, builder};
 pub use transport::{certificate_advice, http1_builder};
-pub use transport::{describe_proxies, extra_roots, proxy_for, set_extra_roots, unpooled_client};
+pub use transport::{describe_proxies, set_extra_roots, unpooled_client};
+pub(crate) use transport::{extra_roots, proxy_for};
 pub(crate) use transport::{installed_roots, with_system_roots};
 
 const REDIRECTS_MAX: usize = 5;
@@ -102,12 +103,12 @@ impl Outbound {
     }
 
     /// Fetches a user-supplied URL, applying the policy to each redirect.
-    pub async fn get_following(&self, url: &str) -> Result<Response, RequestError> {
+    pub(crate) async fn get_following(&self, url: &str) -> Result<Response, RequestError> {
         self.get_with_timeout(url, TIMEOUT).await
     }
 
     /// Like `get_following`, with another timeout.
-    pub async fn get_with_timeout(&self, url: &str, timeout: Duration) -> Result<Response, RequestError> {
+    pub(crate) async fn get_with_timeout(&self, url: &str, timeout: Duration) -> Result<Response, RequestError> {
         Ok(self.follow(url, "*/*", timeout).await?.1)
     }
 

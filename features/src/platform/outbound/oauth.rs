@@ -16,7 +16,7 @@ const BODY_BYTES_MAX: usize = 64 * 1024;
 
 /// The result of the last request, and when to repeat it.
 #[derive(Default)]
-pub struct AccessToken(Mutex<Option<(Result<String, String>, Instant)>>);
+pub(crate) struct AccessToken(Mutex<Option<(Result<String, String>, Instant)>>);
 
 impl AccessToken {
     /// Concurrent callers share one request. The error is the service's reason, without `secrets`.

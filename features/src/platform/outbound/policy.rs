@@ -24,7 +24,7 @@ impl Policy {
     }
 
     /// Whether the name could resolve to an allowed address. A node confined to loopback sends no DNS queries.
-    pub fn may_resolve(&self, name: &str) -> bool {
+    pub(crate) fn may_resolve(&self, name: &str) -> bool {
         self.public || name == "localhost" || self.networks.iter().any(|network| !network.addr().is_loopback())
     }
 }

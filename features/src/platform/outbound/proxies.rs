@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use url::{Host, Url};
 
-pub struct Proxies {
+pub(crate) struct Proxies {
     http: Option<Url>,
     https: Option<Url>,
     exceptions: Vec<Exception>,
@@ -43,7 +43,7 @@ impl Proxies {
 }
 
 /// A SOCKS URL is returned, so that requests fail instead of bypassing the proxy.
-pub fn parse_url(value: &str) -> Option<Url> {
+pub(crate) fn parse_url(value: &str) -> Option<Url> {
     let url = if value.contains("://") { Url::parse(value) } else { Url::parse(&format!("http://{}", value.trim())) };
     url.ok().filter(|url| url.has_host() && matches!(url.scheme(), "http" | "https" | "socks4" | "socks4a" | "socks5" | "socks5h"))
 }

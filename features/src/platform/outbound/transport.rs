@@ -30,7 +30,7 @@ pub fn set_extra_roots(pem: Vec<u8>) -> anyhow::Result<()> {
 }
 
 /// PEM text, which may be empty.
-pub fn extra_roots() -> Bytes {
+pub(crate) fn extra_roots() -> Bytes {
     EXTRA_ROOTS.read().clone()
 }
 
@@ -45,7 +45,7 @@ pub fn http1_builder() -> ClientBuilder {
 }
 
 /// The host and port of the proxy that the environment names for the URL.
-pub fn proxy_for(url: &Url) -> Option<String> {
+pub(crate) fn proxy_for(url: &Url) -> Option<String> {
     PROXIES.of(url).map(|proxy| proxy[Position::BeforeHost..Position::AfterPort].to_owned())
 }
 

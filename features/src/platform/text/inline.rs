@@ -41,7 +41,7 @@ impl<'a> Source<'a> {
     }
 
     /// The code that ends after `at`.
-    pub fn code_from(&self, at: usize) -> &[Span] {
+    pub(crate) fn code_from(&self, at: usize) -> &[Span] {
         &self.code[self.code.partition_point(|span| span.to <= at)..]
     }
 

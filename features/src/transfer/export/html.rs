@@ -20,7 +20,7 @@ const HEAD: &str = "<!doctype html><meta charset=\"utf-8\"><meta name=\"viewport
 
 pub type Authors = BTreeMap<String, Author>;
 
-pub fn page_name(page: u64) -> String {
+pub(crate) fn page_name(page: u64) -> String {
     format!("{page:07}")
 }
 

@@ -27,7 +27,7 @@ impl Annotations {
         self.0.len()
     }
 
-    pub fn mark_edited(&mut self, message: Cmid, text: &str) {
+    pub(crate) fn mark_edited(&mut self, message: Cmid, text: &str) {
         self.0.push((message, UserId::SYSTEM, ids::edit(message, 0), Kind::Edited(text.to_owned())));
     }
 

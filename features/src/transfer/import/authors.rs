@@ -56,7 +56,7 @@ impl<'a> Authors<'a> {
         })
     }
 
-    pub async fn declare(&mut self, author: Author) -> anyhow::Result<()> {
+    pub(crate) async fn declare(&mut self, author: Author) -> anyhow::Result<()> {
         if self.namespace.as_deref() == Some(mattermost::NAMESPACE) {
             Box::pin(self.refuse_namesake(&author)).await?;
         }
@@ -99,11 +99,11 @@ impl<'a> Authors<'a> {
     }
 
     /// The account that an import created for the author, if this run has used it.
-    pub fn own_account(&self, key: &str) -> Option<UserId> {
+    pub(crate) fn own_account(&self, key: &str) -> Option<UserId> {
         self.resolved.get(key).copied().flatten().filter(|user| *user == self.own_id(key))
     }
 
-    pub fn unused_mappings(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn unused_mappings(&self) -> impl Iterator<Item = &String> {
         self.mappings.keys()
     }
 

@@ -102,7 +102,7 @@ impl Run<'_> {
 }
 
 /// Appends the link or name of a file that is not attached.
-pub fn with_reference(text: &str, file: &File) -> String {
+pub(crate) fn with_reference(text: &str, file: &File) -> String {
     // The query holds the export's access token.
     let link = file.url.as_ref().and_then(|url| Some(format!("[{}]({})", file.name, url.split('?').next()?)));
     let name = if file.name.trim().is_empty() { "_(file)_" } else { &file.name };

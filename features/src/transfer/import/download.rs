@@ -70,6 +70,6 @@ pub fn unusable(reason: &str) -> RequestError {
     RequestError::new(ErrorCode::BadRequest, reason)
 }
 
-pub fn scratch_failed(error: std::io::Error) -> RequestError {
+pub(crate) fn scratch_failed(error: std::io::Error) -> RequestError {
     RequestError::new(ErrorCode::Unavailable, format!("cannot write a temporary file: {error}"))
 }

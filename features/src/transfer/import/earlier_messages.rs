@@ -55,17 +55,17 @@ impl Released {
     }
 
     /// Whether a line after `held` such lines may be one of the deleted messages that the room starts with.
-    pub fn may_be_leading(&self, held: usize, author: UserId) -> bool {
+    pub(crate) fn may_be_leading(&self, held: usize, author: UserId) -> bool {
         self.previous.is_none() && self.erased_authors.get(&(held as u64 + 1)) == Some(&author)
     }
 
     /// Whether the last match directly follows the room's first `held` messages.
-    pub fn confirms_leading(&self, held: usize) -> bool {
+    pub(crate) fn confirms_leading(&self, held: usize) -> bool {
         self.previous == Some(held as u64 + 1)
     }
 
     /// Whether a deleted message of this author directly follows the last matched one.
-    pub fn take_deleted(&mut self, author: UserId) -> bool {
+    pub(crate) fn take_deleted(&mut self, author: UserId) -> bool {
         let Some(next) = self.previous.map(|previous| previous + 1).filter(|next| self.erased_authors.get(next) == Some(&author)) else {
             return false;
         };

@@ -30,22 +30,22 @@ pub fn message(room: RoomId, key: &str) -> Cmid {
 }
 
 /// A further event of a message, such as a reaction.
-pub fn related(message: Cmid, what: &str) -> Cmid {
+pub(crate) fn related(message: Cmid, what: &str) -> Cmid {
     Cmid::imported(hash(&[message.as_bytes(), what.as_bytes()]).into_bytes())
 }
 
 /// What takes the place of a thread's root that was not imported.
-pub fn stand_in(root: Cmid) -> Cmid {
+pub(crate) fn stand_in(root: Cmid) -> Cmid {
     related(root, "stand-in")
 }
 
 /// A further message with the same identity, counted from 2.
-pub fn occurrence(first: Cmid, number: u32) -> Cmid {
+pub(crate) fn occurrence(first: Cmid, number: u32) -> Cmid {
     related(first, &format!("occurrence {number}"))
 }
 
 /// The id that release 0.1.0 gave a line.
-pub fn released_line(import: &str, line: u64) -> Cmid {
+pub(crate) fn released_line(import: &str, line: u64) -> Cmid {
     Cmid(hash(&[b"import line", import.as_bytes(), &line.to_be_bytes()]))
 }
 

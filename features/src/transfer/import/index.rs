@@ -48,7 +48,7 @@ impl Index {
     }
 
     /// The limit grows with the file, so that all merges together take linear time.
-    pub async fn limit_memory(&mut self, scratch_dir: &Path) -> anyhow::Result<()> {
+    pub(crate) async fn limit_memory(&mut self, scratch_dir: &Path) -> anyhow::Result<()> {
         if self.recent.len() > RECENT_MIN.max(self.older.as_ref().map_or(0, |older| older.length / 16)) {
             let full = std::mem::take(self);
             let scratch_dir = scratch_dir.to_owned();

@@ -132,7 +132,7 @@ impl<'a> Links<'a> {
 }
 
 /// Runs after the last room.
-pub async fn edit_deferred(run: &mut Run<'_>) -> anyhow::Result<()> {
+pub(crate) async fn edit_deferred(run: &mut Run<'_>) -> anyhow::Result<()> {
     let Some(file) = run.links.deferred.take() else { return Ok(()) };
     let mut file = file.into_inner()?;
     file.rewind()?;

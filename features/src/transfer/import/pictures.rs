@@ -15,7 +15,7 @@ use crate::transfer::report::Options;
 const AT_ONCE: usize = 4;
 
 /// `pictures` are author keys and URLs. A failure is reported, and a rerun tries again.
-pub async fn fetch_all(run: &mut Run<'_>, pictures: Vec<(String, String)>) {
+pub(crate) async fn fetch_all(run: &mut Run<'_>, pictures: Vec<(String, String)>) {
     let mut wanted = Vec::new();
     for (key, url) in pictures {
         wanted.extend(run.authors.own_account(&key).map(|user| (user, key, url)));

@@ -16,7 +16,7 @@ use crate::platform::text::split;
 use crate::transfer::model::{File, Message};
 
 /// The room must remember every event since the messages were read, these edits included.
-pub const MESSAGES_AT_ONCE: usize = BATCH / 2;
+pub(crate) const MESSAGES_AT_ONCE: usize = BATCH / 2;
 
 /// One stored message. A long message of the export has several.
 struct Part {

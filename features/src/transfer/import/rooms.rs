@@ -12,7 +12,7 @@ use super::workspace_choice::workspace_id;
 use crate::transfer::model::Room;
 
 impl Run<'_> {
-    pub async fn open_workspace(&mut self, mut room: Room) -> anyhow::Result<()> {
+    pub(crate) async fn open_workspace(&mut self, mut room: Room) -> anyhow::Result<()> {
         if let Some(name) = &self.options.workspace {
             (room.key, room.name) = (name.clone(), name.clone());
         }
@@ -78,7 +78,7 @@ impl Run<'_> {
     }
 
     /// Adds channel members to the workspace. Returns them without those who were removed from it.
-    pub async fn admit_to_workspace(&mut self, mut members: Vec<(UserId, Role)>) -> anyhow::Result<Vec<(UserId, Role)>> {
+    pub(crate) async fn admit_to_workspace(&mut self, mut members: Vec<(UserId, Role)>) -> anyhow::Result<Vec<(UserId, Role)>> {
         let workspace = self.workspace.as_mut().context("the export has a channel without a workspace")?;
         let joining: Vec<_> = members.iter().map(|&(user, role)| (user, role.min(Role::Member))).collect();
         workspace.add_members(&joining).await?;

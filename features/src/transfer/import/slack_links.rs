@@ -25,7 +25,7 @@ impl Link {
 }
 
 /// Whether the texts differ at most in the bases of redirected links.
-pub fn differ_only_in_base(first: &str, second: &str) -> bool {
+pub(crate) fn differ_only_in_base(first: &str, second: &str) -> bool {
     static BASE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"https?://[^\s<>()]*?(/r/[0-9a-f-]{36})").expect("a valid pattern"));
     BASE.replace_all(first, "$1") == BASE.replace_all(second, "$1")
 }

@@ -64,7 +64,7 @@ pub struct Live {
 
 impl Live {
     /// The newest message that can be unread for `user`, or 0.
-    pub fn last_message_for(&self, user: UserId) -> u64 {
+    pub(crate) fn last_message_for(&self, user: UserId) -> u64 {
         if user == self.last_author { self.last_by_others } else { self.last_message }
     }
 
@@ -116,7 +116,7 @@ impl Target {
         Ok(self.events.entry(cmid)?.seq.into())
     }
 
-    pub async fn limit_memory(&mut self) -> anyhow::Result<()> {
+    pub(crate) async fn limit_memory(&mut self) -> anyhow::Result<()> {
         let Some(scratch_dir) = &self.scratch_dir else { return Ok(()) };
         anyhow::ensure!(self.is_intact(), "the index of the room's events is incomplete");
         self.is_spilling = true;

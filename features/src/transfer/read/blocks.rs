@@ -31,7 +31,7 @@ const INDENT_MAX: u64 = 8;
 /// What Slack puts in `text` for blocks that it cannot summarise.
 const STOCK_SUMMARIES: [&str; 2] = ["This message contains interactive elements.", "This content can't be displayed."];
 
-pub struct Converter<'a> {
+pub(crate) struct Converter<'a> {
     /// Converts text in the source's own markup.
     pub markup: &'a dyn Fn(&str) -> String,
 }

@@ -29,7 +29,7 @@ pub fn emoji(name: &str) -> String {
 }
 
 /// Release 0.2.0 used this for every source, and the ids of its reactions depend on the result.
-pub fn by_github_name(name: &str) -> String {
+pub(crate) fn by_github_name(name: &str) -> String {
     static UNICODE: LazyLock<HashMap<String, &emojis::Emoji>> =
         LazyLock::new(|| emojis::iter().map(|emoji| (emoji.name().replace([' ', '-'], "_"), emoji)).collect());
     let (name, tone) = name.split_once("::skin-tone-").unwrap_or((name, ""));
@@ -41,7 +41,7 @@ pub fn by_github_name(name: &str) -> String {
     toned.unwrap_or(emoji).as_str().to_owned()
 }
 
-pub fn add_reaction(message: &mut Message, name: &str, author: &str) {
+pub(crate) fn add_reaction(message: &mut Message, name: &str, author: &str) {
     let spellings = (emoji(name), by_github_name(name));
     message.reactions.push((spellings.0.clone(), author.to_owned()));
     if spellings.0 != spellings.1 && !message.corrected_emoji.contains(&spellings) {

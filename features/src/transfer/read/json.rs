@@ -22,7 +22,7 @@ pub fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-pub fn first_text<'a>(values: impl IntoIterator<Item = &'a Value>) -> &'a str {
+pub(crate) fn first_text<'a>(values: impl IntoIterator<Item = &'a Value>) -> &'a str {
     values.into_iter().map(text).find(|text| !text.is_empty()).unwrap_or_default()
 }
 
@@ -31,7 +31,7 @@ pub fn list(value: &Value) -> &[Value] {
 }
 
 /// Passes each line that is not blank with its number. Returns the number of lines.
-pub fn for_each_line<T: DeserializeOwned>(
+pub(crate) fn for_each_line<T: DeserializeOwned>(
     mut reader: impl BufRead,
     mut each: impl FnMut(u64, Result<T, String>) -> anyhow::Result<()>,
 ) -> anyhow::Result<u64> {
@@ -69,7 +69,7 @@ fn within_line(error: &serde_json::Error) -> String {
 }
 
 /// Streams the elements of a top-level array, or of the `messages` array of a top-level object. Returns that object's other fields.
-pub fn for_each_element(mut reader: impl BufRead, mut each: impl FnMut(Value) -> anyhow::Result<()>) -> serde_json::Result<Value> {
+pub(crate) fn for_each_element(mut reader: impl BufRead, mut each: impl FnMut(Value) -> anyhow::Result<()>) -> serde_json::Result<Value> {
     let mut start = Vec::new();
     let read = reader.by_ref().take(STREAM_BYTES_MIN as u64).read_to_end(&mut start);
     if start.len() == STREAM_BYTES_MIN {

@@ -14,7 +14,7 @@ use super::spool::{Spool, Spooled};
 use super::{emoji, markup, time};
 use crate::transfer::model::{Author, File, Item, Message, Room};
 
-pub const NAMESPACE: &str = "mattermost";
+pub(crate) const NAMESPACE: &str = "mattermost";
 
 const ROOM: Shape = Shape { name: "channel", converted: &["team", "name", "members", "participants"], metadata: &["scheme", "*_by"] };
 const USER: Shape = Shape {

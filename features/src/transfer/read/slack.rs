@@ -52,7 +52,7 @@ pub fn roots(source: &Source) -> Vec<String> {
     roots
 }
 
-pub fn is_day(path: &str) -> bool {
+pub(crate) fn is_day(path: &str) -> bool {
     path.rsplit('/').next().and_then(|name| name.get(..10)).is_some_and(|date| date.parse::<jiff::civil::Date>().is_ok())
 }
 

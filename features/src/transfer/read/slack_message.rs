@@ -38,7 +38,7 @@ const MESSAGE: Shape = Shape {
     ],
 };
 
-pub struct Conversation<'a> {
+pub(crate) struct Conversation<'a> {
     /// From the list of conversations.
     pub entry: Value,
     pub root: &'a str,

@@ -23,7 +23,7 @@ const RATIO_FROM_BYTES: u64 = 1 << 30;
 /// In a path that is not UTF-8.
 const ESCAPED: &percent_encoding::AsciiSet = &percent_encoding::CONTROLS.add(b'\\');
 /// The name of the only entry of a single file.
-pub const SINGLE: &str = "";
+pub(crate) const SINGLE: &str = "";
 
 /// A clone reads independently.
 #[derive(Clone)]
@@ -88,7 +88,7 @@ impl Source {
         Ok(Self { spellings: Arc::new(spellings), ..Self::new(entries, None) })
     }
 
-    pub fn of_file(file: File) -> anyhow::Result<Self> {
+    pub(crate) fn of_file(file: File) -> anyhow::Result<Self> {
         let length = file.metadata()?.len();
         let mut magic = [0; 2];
         let is_zip = file.read_at(&mut magic, 0)? == 2 && magic == *b"PK";

@@ -9,14 +9,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::source::Source;
 use crate::transfer::model::Message;
 
-pub struct Spool {
+pub(crate) struct Spool {
     file: BufWriter<File>,
     length: u64,
     progress: Arc<AtomicU64>,
 }
 
 /// A message's time and place in the spool.
-pub struct Spooled {
+pub(crate) struct Spooled {
     pub at: u64,
     offset: u64,
 }

@@ -18,7 +18,7 @@ use super::{Error, Measurement, Options};
 use crate::cluster::{ClusterSpec, LocalCluster};
 use crate::process::Key;
 
-pub const BENCHMARKS: [&str; 9] = [
+pub(crate) const BENCHMARKS: [&str; 9] = [
     "cluster-latency",
     "cluster-peer-messages",
     "cluster-cpu",
@@ -30,7 +30,7 @@ pub const BENCHMARKS: [&str; 9] = [
     "passive-rooms",
 ];
 
-pub async fn run_benchmark(name: &str, options: &Options, keys: &[Key<'_>], folder: &Path) -> Result<Vec<Measurement>, Error> {
+pub(crate) async fn run_benchmark(name: &str, options: &Options, keys: &[Key<'_>], folder: &Path) -> Result<Vec<Measurement>, Error> {
     let launcher = Launcher { options, keys, folder };
     match name {
         "cluster-latency" => message::measure(&launcher).await,

@@ -18,7 +18,7 @@ const READS_METRIC: &str = "hubbub_store_reads_total";
 const TABLES_SHOWN: usize = 6;
 
 /// Runs the same scenario twice: without faults, and with a rolling restart.
-pub async fn rolling_restart(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
+pub(crate) async fn rolling_restart(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let rolled = scenario("rolling-restart")?;
     let quiet = Scenario { fault: Vec::new(), ..rolled.clone() };
     let users = f64::from(rolled.population.users);
@@ -52,7 +52,7 @@ fn top_extra_reads(before: &BTreeMap<String, f64>, after: &BTreeMap<String, f64>
     entries.collect::<Vec<_>>().join(", ")
 }
 
-pub async fn storm(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
+pub(crate) async fn storm(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cluster = Arc::new(launcher.start("cluster-storm", &[100; 4], 0, launcher.all_cpus()).await?);
     let report = run_scenario(&cluster, &scenario("cluster-storm")?).await?;
     let resume = report.action("resume").and_then(|action| action.from_intended.as_ref()).context("no client reconnected")?;

@@ -27,7 +27,7 @@ pub struct Plan {
 }
 
 /// Statistics since the previous sample.
-pub struct TrafficStats {
+pub(crate) struct TrafficStats {
     pub counts: Counts,
     /// The longest latency of each busy room that had a post.
     pub longest_us: Vec<u64>,
@@ -140,12 +140,12 @@ impl Generator {
         Ok(self.take_longest_waits())
     }
 
-    pub fn take_stats(&mut self) -> Result<TrafficStats, Error> {
+    pub(crate) fn take_stats(&mut self) -> Result<TrafficStats, Error> {
         let longest_us = self.take_longest_waits().into_iter().take(self.plan.busy_rooms).filter(|us| *us > 0).collect();
         Ok(TrafficStats { counts: self.clients.take_counts(), longest_us })
     }
 
-    pub fn wait_for_responses(&mut self) -> Result<(), Error> {
+    pub(crate) fn wait_for_responses(&mut self) -> Result<(), Error> {
         self.clients.wait_until("the responses to posts", |ledger| ledger.is_answered())
     }
 

@@ -15,7 +15,7 @@ use crate::load::Error;
 use crate::measure::Latencies;
 
 /// The maximum number of events in a journal block. The blocks here are about as large.
-pub const BLOCK_EVENTS: u64 = 128;
+pub(crate) const BLOCK_EVENTS: u64 = 128;
 const EVENT_BYTES: usize = 220;
 /// Concurrent statements when there are many partitions.
 const CONCURRENCY: u64 = 64;
@@ -23,7 +23,7 @@ const BULK_COLUMNS: &str = "room bigint, number bigint, event blob, PRIMARY KEY 
 /// Rows per single-partition batch. The database starts to warn at about this size.
 const BULK_ROWS: i64 = 64;
 
-pub struct Bare {
+pub(crate) struct Bare {
     session: Session,
     append: PreparedStatement,
     insert: PreparedStatement,

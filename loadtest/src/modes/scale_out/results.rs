@@ -97,7 +97,7 @@ impl Results {
         sizes
     }
 
-    pub fn sizes_that_held_nothing(&self) -> impl Iterator<Item = u32> {
+    pub(crate) fn sizes_that_held_nothing(&self) -> impl Iterator<Item = u32> {
         self.sizes().into_iter().filter(|nodes| !self.rows_of(*nodes).iter().any(Row::passed))
     }
 
@@ -107,7 +107,7 @@ impl Results {
     }
 
     /// `None` if the limit is known. Sizes are multiples of `unit`.
-    pub fn next_users(&self, nodes: u32, unit: u32, users_max: u32) -> Option<u32> {
+    pub(crate) fn next_users(&self, nodes: u32, unit: u32, users_max: u32) -> Option<u32> {
         let grow = |passed: Option<&Row>| passed.map_or(0.0, |row| (self.estimate(row) * AIM).max(f64::from(row.users) * GROWTH_MIN));
         search::next_users(&self.rows_of(nodes), unit, users_max, grow)
     }

@@ -16,7 +16,7 @@ use crate::scenario::Scenario;
 use crate::users::{TestUser, add_all, create_rooms};
 
 /// A single worker would be a thread, and share this process's open-file limit.
-pub const WORKERS_PER_BATCH: u32 = 2;
+pub(crate) const WORKERS_PER_BATCH: u32 = 2;
 /// The SDK's limit. Clients that retry sooner would take the CPU time that the nodes need to recover.
 const BACKOFF_MAX: Duration = Duration::from_secs(15);
 /// The first number whose `account_name` has four characters.
@@ -60,14 +60,14 @@ pub fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[Monitored
     (0..count).zip(survivors.iter().cycle()).map(batch).collect()
 }
 
-pub fn first_target(options: &run::Options) -> Result<Target> {
+pub(crate) fn first_target(options: &run::Options) -> Result<Target> {
     let tls = options.trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
     Ok(Target { tls, ..Target::new(options.addresses[0]) })
 }
 
 impl Batch {
     /// Each call uses new names, so that the rooms of a failed call have no connected members.
-    pub async fn create_dataset(&self) -> Result<Dataset> {
+    pub(crate) async fn create_dataset(&self) -> Result<Dataset> {
         static NEXT_ACCOUNT: AtomicU32 = AtomicU32::new(FIRST_ACCOUNT);
         let count = self.scenario.population.accounts();
         let first = NEXT_ACCOUNT.fetch_add(count, Ordering::Relaxed);

@@ -15,7 +15,7 @@ const KILL_PHASE_MAX: Span = Span::from_us(300_000_000);
 const JOIN_PHASE_MAX: Span = Span::from_us(120_000_000);
 
 /// Inserts the hold before the last phase, and delays the faults, which all fall in that. A copy of the last phase covers the added node.
-pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
+pub(crate) fn insert_phases(scenario: &mut Scenario, duration: Span) {
     let last = scenario.phase.len() - 1;
     let kill = scenario.phase[last].clone();
     scenario.phase[last].duration = kill.duration.max(duration.min(KILL_PHASE_MAX));
@@ -27,7 +27,7 @@ pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
 }
 
 /// Waits for `duration`, and returns how far the Raft term that `node` knows has risen meanwhile. `None` if the node did not respond.
-pub async fn count_elections(node: &MonitoredNode, duration: Duration) -> Option<f64> {
+pub(crate) async fn count_elections(node: &MonitoredNode, duration: Duration) -> Option<f64> {
     let (before, ()) = tokio::join!(metric(node, TERM), sleep(duration));
     Some(metric(node, TERM).await? - before?)
 }

@@ -46,7 +46,7 @@ pub struct Options {
     scenario: ScenarioOptions,
 }
 
-pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster, scenario: options }: &Options) -> Result<u8> {
+pub(crate) async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster, scenario: options }: &Options) -> Result<u8> {
     let mut scenario = options.scenario("user-memory")?;
     if *skip_idle {
         shorten_idle_phase(&mut scenario);

@@ -28,7 +28,7 @@ impl Monitor {
     }
 
     /// Returns when the nodes hold a connection for every user. Counting then stops, so it does not disturb the idle measurement.
-    pub async fn all_connected<'a>(&self, nodes: impl Fn() -> &'a [MonitoredNode]) {
+    pub(crate) async fn all_connected<'a>(&self, nodes: impl Fn() -> &'a [MonitoredNode]) {
         while self.peak.get().0 < self.users {
             sleep(COUNT_INTERVAL).await;
             self.count(nodes()).await;
@@ -63,7 +63,7 @@ impl Monitor {
     }
 
     /// Returns a description of the shortage when the available memory falls below this many reserves.
-    pub async fn memory_shortage(&self, reserves: u64) -> String {
+    pub(crate) async fn memory_shortage(&self, reserves: u64) -> String {
         loop {
             if let Some(memory) = std::fs::read_to_string("/proc/meminfo").ok().as_deref().and_then(Memory::parse) {
                 self.used_bytes_max.set(self.used_bytes_max.get().max(memory.total_bytes.saturating_sub(memory.available_bytes)));

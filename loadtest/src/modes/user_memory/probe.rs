@@ -23,7 +23,7 @@ const ROOMS_PER_CONNECTION: usize = 16;
 /// How many sets of rooms are created, at most, until the victim owns a room.
 const ATTEMPTS: u32 = 3;
 
-pub struct Probe {
+pub(crate) struct Probe {
     connections: Vec<Connection>,
     /// How many of the rooms the victim owned when they were created.
     victim_rooms: usize,

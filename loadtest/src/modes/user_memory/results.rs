@@ -21,13 +21,13 @@ impl Results {
         }
     }
 
-    pub fn add_metric(&mut self, metric: HeadlineMetric) {
+    pub(crate) fn add_metric(&mut self, metric: HeadlineMetric) {
         self.metrics.push(metric);
     }
 
     /// Adds the reports of a stage's batches, its use of resources and its own figures, and returns a description. The figures that every
     /// stage has are named after it from the second stage on, such as `delivery p99 (kill)`.
-    pub fn add_stage(
+    pub(crate) fn add_stage(
         &mut self,
         stage: &str,
         reports: Vec<RunReport>,
@@ -96,7 +96,7 @@ impl Results {
 
 /// The time from the kill until the last of the killed node's clients was connected again. It is a lower bound if some are still offline,
 /// and `None` if the node had no clients. Both times are Unix time.
-pub fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Option<HeadlineMetric> {
+pub(crate) fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Option<HeadlineMetric> {
     let total = users.back + users.offline;
     let until_us = if users.offline == 0 { users.last_back_us } else { now_us };
     let bound = if users.offline == 0 { "" } else { "at least: only " };
@@ -106,7 +106,7 @@ pub fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Optio
 
 /// The nodes' share of the CPU time that they could have used: `limit_cores` together or, without a limit, what the other processes leave
 /// of `machine_cores`. `usage` has the figures of a `CpuSnapshot`.
-pub fn nodes_busy(usage: &[HeadlineMetric], limit_cores: Option<f64>, machine_cores: f64) -> Option<HeadlineMetric> {
+pub(crate) fn nodes_busy(usage: &[HeadlineMetric], limit_cores: Option<f64>, machine_cores: f64) -> Option<HeadlineMetric> {
     let cores = |name: &str| usage.iter().find(|metric| metric.name == name).map(|metric| metric.value);
     let used = cores("nodes CPU")?;
     let (available, source) = match limit_cores {
@@ -120,7 +120,7 @@ pub fn nodes_busy(usage: &[HeadlineMetric], limit_cores: Option<f64>, machine_co
 }
 
 /// `empty_bytes` is what the nodes used before they had any account.
-pub fn memory_metrics(bytes: u64, empty_bytes: u64, users: u64) -> [HeadlineMetric; 2] {
+pub(crate) fn memory_metrics(bytes: u64, empty_bytes: u64, users: u64) -> [HeadlineMetric; 2] {
     let growth = format!("{} without the memory of the empty nodes", bytes.saturating_sub(empty_bytes) / users.max(1));
     [
         HeadlineMetric::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files"),
@@ -129,7 +129,7 @@ pub fn memory_metrics(bytes: u64, empty_bytes: u64, users: u64) -> [HeadlineMetr
 }
 
 /// `nodes` counts the running ones, including the new one, which was started `age` ago.
-pub fn new_node_metrics(connections: f64, users: u64, nodes: usize, age: Duration) -> [HeadlineMetric; 2] {
+pub(crate) fn new_node_metrics(connections: f64, users: u64, nodes: usize, age: Duration) -> [HeadlineMetric; 2] {
     let even = users as f64 / nodes as f64;
     let detail = format!("of an even {even:.0} connections, {} s after its start", age.as_secs());
     [

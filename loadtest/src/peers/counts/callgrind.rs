@@ -14,7 +14,7 @@ use super::run_tool;
 const LAUNCHER: &str = include_str!("../../../peers/without-get-auxv.c");
 const IDLE_SAMPLE: Duration = Duration::from_secs(1);
 
-pub struct Callgrind {
+pub(crate) struct Callgrind {
     /// Holds the launcher, the profiles and `vgdb`'s pipes.
     folder: PathBuf,
     dumps: u32,

@@ -26,7 +26,7 @@ struct Connection {
     output: Vec<u8>,
 }
 
-pub struct Floor {
+pub(crate) struct Floor {
     poll: Poll,
     listener: TcpListener,
     log: Log,

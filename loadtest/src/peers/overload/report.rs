@@ -9,7 +9,7 @@ use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
 
-pub const SLICE_US: u64 = 250_000;
+pub(crate) const SLICE_US: u64 = 250_000;
 /// A rate is sustained if nothing is refused and 99% of the posts are acknowledged within this time.
 const SUSTAINED_P99_US: u64 = 250_000;
 /// Latency is normal up to twice that of the first phase, or this.
@@ -64,7 +64,7 @@ impl Phase {
 }
 
 /// The time from the drop in load until service is as in the `first` phase. `None` if it never is.
-pub fn recovery_s(first: &Phase, slices: &[Counts]) -> Option<f64> {
+pub(crate) fn recovery_s(first: &Phase, slices: &[Counts]) -> Option<f64> {
     let limit_ms = NORMAL_P99_MIN_MS.max(2.0 * first.delivery_p99_ms.max(first.wait_p99_ms));
     let is_normal = |slice: &Counts| slice.is_undisturbed() && slice.deliveries.ms(0.99).max(slice.waits.ms(0.99)) <= limit_ms;
     let start = slices.windows(RECOVERED_SLICES).position(|window| window.iter().all(is_normal))?;

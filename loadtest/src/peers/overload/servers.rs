@@ -18,7 +18,7 @@ pub struct Target {
 }
 
 impl Target {
-    pub fn resident_bytes(&self) -> u64 {
+    pub(crate) fn resident_bytes(&self) -> u64 {
         self.pids.iter().copied().map(process_resident_bytes).sum()
     }
 

@@ -12,7 +12,7 @@ use bootstrap::Interval;
 use super::{RunReport, Verdict, slow_time};
 use crate::measure::Samples;
 
-pub const METHOD: &str = "Method: the measured part of each run is split into up to 60 slices, each with its own histograms. Every result is \
+pub(crate) const METHOD: &str = "Method: the measured part of each run is split into up to 60 slices, each with its own histograms. Every result is \
  bootstrapped 1,000 times by resampling slices with replacement (with several runs per side, runs are resampled first). The \
  interval covers the central 95 % of the changes. A result is better or worse if its interval excludes zero; expect one false \
  positive in twenty. Runs with fewer than 5 slices are inconclusive. Results with one value per run differ significantly if \
@@ -70,7 +70,7 @@ impl Change {
 
 impl Row {
     /// The change from the first side to the second.
-    pub fn change_percent(&self) -> f64 {
+    pub(crate) fn change_percent(&self) -> f64 {
         if self.first == 0.0 { 0.0 } else { (self.second / self.first - 1.0) * 100.0 }
     }
 }

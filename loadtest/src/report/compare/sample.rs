@@ -24,12 +24,12 @@ fn ratio_change(sides: [&[RunReport]; 2], terms: impl Fn(&RunReport, &Slice) -> 
     })
 }
 
-pub fn rate_change(sides: [&[RunReport]; 2], action: &str) -> Option<Interval> {
+pub(crate) fn rate_change(sides: [&[RunReport]; 2], action: &str) -> Option<Interval> {
     ratio_change(sides, |_, slice| (count(slice, action), slice.to_s - slice.from_s))
 }
 
 /// The change in the nodes' CPU time per delivery.
-pub fn cpu_change(sides: [&[RunReport]; 2]) -> Option<Interval> {
+pub(crate) fn cpu_change(sides: [&[RunReport]; 2]) -> Option<Interval> {
     ratio_change(sides, |run, slice| {
         // A sample covers the second that ends at `at_s`.
         let samples = run.timeline.iter().filter(|moment| moment.at_s > slice.from_s && moment.at_s <= slice.to_s);
@@ -38,7 +38,7 @@ pub fn cpu_change(sides: [&[RunReport]; 2]) -> Option<Interval> {
     })
 }
 
-pub fn quantile_change(sides: [&[RunReport]; 2], action: &str, quantile: f64) -> Option<Interval> {
+pub(crate) fn quantile_change(sides: [&[RunReport]; 2], action: &str, quantile: f64) -> Option<Interval> {
     // A slice without this action counts as an empty slice.
     let latencies = |slice: &Slice| slice.actions.get(action).and_then(|it| Latencies::from_hdr(&it.hdr)).unwrap_or_default();
     let mut buckets: [Runs<Vec<(u64, u64)>>; 2] = sides.map(|runs| by_slice(runs, |_, slice| latencies(slice).steps().collect()));

@@ -9,7 +9,7 @@ pub enum Scale {
 
 /// Maps the range from `low` to `high` onto 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Axis {
+pub(crate) struct Axis {
     scale: Scale,
     low: f64,
     high: f64,
@@ -70,7 +70,7 @@ fn tick_step(range: f64) -> f64 {
 }
 
 /// Formats a number without trailing zeros, and with a k, M or G suffix if it is large.
-pub fn format_compact(value: f64) -> String {
+pub(crate) fn format_compact(value: f64) -> String {
     let (value, unit) = match value.abs() {
         v if v >= 1e9 => (value / 1e9, "G"),
         v if v >= 1e6 => (value / 1e6, "M"),

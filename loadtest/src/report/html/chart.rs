@@ -7,7 +7,7 @@ use super::markup::Markup;
 use crate::measure::Samples;
 use crate::report::Fault;
 
-pub struct Chart<'a> {
+pub(crate) struct Chart<'a> {
     pub title: &'a str,
     /// The unit of the y axis.
     pub unit: &'a str,
@@ -31,7 +31,7 @@ pub struct Series {
 }
 
 /// The maximum number of points per line; more would not be visible.
-pub const POINTS_MAX: usize = 500;
+pub(crate) const POINTS_MAX: usize = 500;
 /// With more labels than this, every other one is hidden on a phone.
 const DENSE_LABELS: usize = 5;
 /// The size of the SVG view box.
@@ -136,10 +136,10 @@ impl Chart<'_> {
     }
 }
 
-pub const SERIES_COLOURS: usize = 5;
+pub(crate) const SERIES_COLOURS: usize = 5;
 
 /// Reduces `points` to at most `POINTS_MAX` by combining neighbours with `fold`.
-pub fn downsample(points: Vec<(f64, f64)>, fold: fn(&Samples) -> f64) -> Vec<(f64, f64)> {
+pub(crate) fn downsample(points: Vec<(f64, f64)>, fold: fn(&Samples) -> f64) -> Vec<(f64, f64)> {
     let chunk_size = points.len().div_ceil(POINTS_MAX).max(1);
     if chunk_size == 1 {
         return points;

@@ -114,7 +114,7 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
 }
 
 /// Draws the clients' latency and the nodes' metrics on the same time axis.
-pub fn diagnosis(report: &RunReport, out: &mut Markup) {
+pub(crate) fn diagnosis(report: &RunReport, out: &mut Markup) {
     if report.diagnosis.nodes.is_empty() {
         return;
     }

@@ -9,7 +9,7 @@ use super::markup::Markup;
 use crate::report::{HeadlineMetric, slow_time};
 
 /// The name of a cluster's figure starts with this, as in `estimated limit, 4 nodes`.
-pub const ESTIMATED_LIMIT: &str = "estimated limit";
+pub(crate) const ESTIMATED_LIMIT: &str = "estimated limit";
 
 const TITLE: &str = "Active users by cluster size";
 const WIDTH: f64 = 640.0;

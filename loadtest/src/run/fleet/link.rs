@@ -115,7 +115,7 @@ pub async fn send_all<T: Serialize>(mut messages: mpsc::Receiver<T>, mut writer:
 }
 
 /// Passes a connection's messages to a channel until either closes.
-pub async fn receive_all<T: DeserializeOwned>(mut reader: impl AsyncRead + Unpin, messages: mpsc::Sender<T>) -> Result<()> {
+pub(crate) async fn receive_all<T: DeserializeOwned>(mut reader: impl AsyncRead + Unpin, messages: mpsc::Sender<T>) -> Result<()> {
     loop {
         let Some(message) = receive_message(&mut reader).await? else { return Ok(()) };
         if messages.send(message).await.is_err() {
@@ -125,7 +125,7 @@ pub async fn receive_all<T: DeserializeOwned>(mut reader: impl AsyncRead + Unpin
 }
 
 /// Returns `None` if the connection has closed.
-pub async fn receive_message<T: DeserializeOwned>(reader: &mut (impl AsyncRead + Unpin)) -> Result<Option<T>> {
+pub(crate) async fn receive_message<T: DeserializeOwned>(reader: &mut (impl AsyncRead + Unpin)) -> Result<Option<T>> {
     receive(reader, MESSAGE_BYTES_MAX).await
 }
 

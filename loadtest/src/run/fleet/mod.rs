@@ -32,7 +32,7 @@ const LOCAL_START_TIMEOUT: Duration = Duration::from_secs(30);
 const REMOTE_JOIN_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The environment variable that passes the key to a local worker. On the command line, other users could read it.
-pub const KEY_ENV: &str = "HUBBUB_BENCH_KEY";
+pub(crate) const KEY_ENV: &str = "HUBBUB_BENCH_KEY";
 
 /// How local workers run when there are several.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -165,11 +165,11 @@ impl User {
     }
 
     /// With a time, the user connects now. With `None`, the user disconnects as soon as all requests have been answered.
-    pub fn set_active_from(&self, at_us: Option<u64>) {
+    pub(crate) fn set_active_from(&self, at_us: Option<u64>) {
         self.active_from_us.set(at_us);
         self.wake();
     }
-    pub fn is_active_at(&self, at_us: u64) -> bool {
+    pub(crate) fn is_active_at(&self, at_us: u64) -> bool {
         self.active_from_us.get().is_some_and(|from_us| from_us <= at_us)
     }
     pub(super) fn is_absent(&self) -> bool {

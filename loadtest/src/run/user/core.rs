@@ -21,7 +21,7 @@ use crate::run::liveness::Liveness;
 use crate::run::text::Marker;
 
 /// The limit for each kind of request that awaits a response or a connection. Reaching it means that the node is far behind.
-pub const IN_FLIGHT_MAX: usize = 10_000;
+pub(crate) const IN_FLIGHT_MAX: usize = 10_000;
 /// Much shorter than the SDK's limit, so that latencies show when the nodes recovered.
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
@@ -168,7 +168,7 @@ impl Core {
         self.pending.values().map(|request| (request.kind, request.timing)).chain(queries)
     }
     /// Returns the reconnect delay if the node requested one. It is zero for a ready connection with pending requests.
-    pub fn reconnect_delay(&self) -> Option<Duration> {
+    pub(crate) fn reconnect_delay(&self) -> Option<Duration> {
         self.requested_delay.map(|delay| if self.pending.is_empty() || !self.ready { delay } else { Duration::ZERO })
     }
     /// Whether a response may still arrive on this connection.
@@ -180,7 +180,7 @@ impl Core {
         self.ready && self.pending.is_empty() && self.rooms.iter().all(|room| room.cursor.received() >= heads[room.number as usize])
     }
     /// Yields each room's number, starting seq and last contiguous seq received.
-    pub fn room_progress(&self) -> impl Iterator<Item = (u32, u64, u64)> {
+    pub(crate) fn room_progress(&self) -> impl Iterator<Item = (u32, u64, u64)> {
         self.rooms.iter().map(|room| (room.number, room.cursor.base(), room.cursor.received()))
     }
     pub fn due_us(&self) -> Option<u64> {
@@ -250,7 +250,7 @@ impl Core {
     }
 
     /// Sends the read markers, receipts and drafts that are due. A marker or draft counts as an action that was scheduled for that time.
-    pub fn send_markers(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
+    pub(crate) fn send_markers(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
         let can_send = self.can_send();
         let Some(sdk) = self.sdk.as_mut().filter(|_| can_send) else { return };
         let reads = sdk.take_reads(now_us);
@@ -354,7 +354,7 @@ impl Core {
     }
 
     /// Sends the requests and page fetches that are due, including retries.
-    pub fn pump(&mut self, now_us: u64, fx: &mut Effects) {
+    pub(crate) fn pump(&mut self, now_us: u64, fx: &mut Effects) {
         if !self.can_send() {
             return;
         }
@@ -373,7 +373,7 @@ impl Core {
         }
     }
 
-    pub fn on_disconnect(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
+    pub(crate) fn on_disconnect(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
         (self.ready, self.requested_delay) = (false, None);
         for (_, cmid, seq) in self.outbox.on_disconnect() {
             self.on_committed(cmid, Some(seq), now_us, accounting, fx);
@@ -392,7 +392,7 @@ impl Core {
     }
 
     /// Reports the seqs that were skipped on this connection and never arrived late.
-    pub fn report_skipped(&mut self, accounting: &mut Accounting) {
+    pub(crate) fn report_skipped(&mut self, accounting: &mut Accounting) {
         for room in &mut self.rooms {
             for (from, to) in room.cursor.take_holes() {
                 for seq in from..=to.min(from + 100) {

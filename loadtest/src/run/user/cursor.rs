@@ -28,7 +28,7 @@ enum Next {
 }
 
 #[derive(Clone, Debug, Default)]
-pub struct RoomCursor {
+pub(crate) struct RoomCursor {
     /// The room's head when this device first saw it.
     base: u64,
     /// All events up to this seq have arrived.

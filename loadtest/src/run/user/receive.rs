@@ -28,7 +28,7 @@ const PROMPT_RETRIES: u32 = 3;
 const SHOW_LEVEL: u16 = 4;
 
 impl Core {
-    pub fn on_frame(&mut self, now_us: u64, body: &[u8], accounting: &mut Accounting, fx: &mut Effects) {
+    pub(crate) fn on_frame(&mut self, now_us: u64, body: &[u8], accounting: &mut Accounting, fx: &mut Effects) {
         if let Some(singles) = accounting.splitter.split(body, self.format) {
             for event in singles.iter() {
                 self.on_delivered(now_us, event.room, event.seq, event.hash, &event.body, accounting, fx);

@@ -12,7 +12,7 @@ pub fn backoff(attempt: u32, max: Duration, random: f64) -> Duration {
 }
 
 #[derive(Debug)]
-pub struct ReconnectBackoff {
+pub(crate) struct ReconnectBackoff {
     /// The run time from which the current connection attempt is measured, in microseconds.
     pub intended_us: u64,
     failures: u32,
@@ -20,7 +20,7 @@ pub struct ReconnectBackoff {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AttemptOutcome {
+pub(crate) enum AttemptOutcome {
     /// The connection had received `ready`. `requested_delay` is how long the node asked the device to wait.
     Established { requested_delay: Option<Duration> },
     /// The connection never became ready. The node asked the device to wait for at least `retry_after`.

@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 pub use history::Message;
-pub use requests::CENTRIFUGO_CONNECT;
+pub(crate) use requests::CENTRIFUGO_CONNECT;
 use thread::{Call, Status, ViewerThread};
 
 use super::job::{Job, Outcome};

@@ -79,7 +79,7 @@ impl Outbox {
     }
 
     /// The refusal is final, so the post becomes a new request at `due_us`, unless the run has ended by then.
-    pub fn on_over_budget(&mut self, due_us: u64, end_us: u64) {
+    pub(crate) fn on_over_budget(&mut self, due_us: u64, end_us: u64) {
         self.0.retain(|pending| pending.id != POST_ID);
         if due_us <= end_us {
             self.0.push(Request { id: POST_ID, scheduled_us: due_us, due_us: Some(due_us), header: None });
@@ -87,7 +87,7 @@ impl Outbox {
     }
 
     /// The requests in flight may or may not have been committed, and are due again at once.
-    pub fn on_disconnect(&mut self) {
+    pub(crate) fn on_disconnect(&mut self) {
         for pending in &mut self.0 {
             pending.due_us = pending.due_us.or(Some(0));
         }

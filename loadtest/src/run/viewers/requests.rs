@@ -12,13 +12,13 @@ use crate::run::job::{Participants, Protocol};
 
 // Each kind of request has a fixed id, so that all viewers get the same bytes in response.
 const SUBSCRIBE_ID: u32 = 1;
-pub const HISTORY_ID: u32 = 2;
-pub const READ_ID: u32 = 3;
+pub(crate) const HISTORY_ID: u32 = 2;
+pub(crate) const READ_ID: u32 = 3;
 const PING_ID: u32 = 4;
-pub const LIKE_ID: u32 = 5;
-pub const POST_ID: u32 = 6;
+pub(crate) const LIKE_ID: u32 = 5;
+pub(crate) const POST_ID: u32 = 6;
 
-pub const CENTRIFUGO_CONNECT: &str = r#"{"id":1,"connect":{}}"#;
+pub(crate) const CENTRIFUGO_CONNECT: &str = r#"{"id":1,"connect":{}}"#;
 
 impl Protocol {
     /// Returns `None` for Centrifugo.

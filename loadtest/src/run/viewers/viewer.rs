@@ -89,7 +89,7 @@ impl Viewer {
         Self { number, room, ..Self::default() }
     }
 
-    pub fn on_input(&mut self, input: Input<'_>, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
+    pub(crate) fn on_input(&mut self, input: Input<'_>, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
         let protocol = &shared.rooms[self.room].protocol;
         match input {
             Input::Open => protocol.open(out, self.number, self.cursor.position()),
@@ -108,7 +108,7 @@ impl Viewer {
     }
 
     /// Sends a ping if one is needed, and the requests that are due.
-    pub fn on_timer(&mut self, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
+    pub(crate) fn on_timer(&mut self, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
         if let Some(liveness) = &mut self.liveness
             && liveness.check(now_us()).ok_or_else(|| Stop::Disconnect("the server is silent".to_owned()))?
         {
@@ -120,7 +120,7 @@ impl Viewer {
         Ok(())
     }
 
-    pub fn on_disconnect(&mut self) {
+    pub(crate) fn on_disconnect(&mut self) {
         if std::mem::take(&mut self.is_live) {
             self.lost_us = now_us();
         }
@@ -135,11 +135,11 @@ impl Viewer {
     }
 
     /// Only the first call counts, because a viewer may always trail a busy room's `head`.
-    pub fn leave_after(&mut self, head: u64) {
+    pub(crate) fn leave_after(&mut self, head: u64) {
         self.last_due.get_or_insert(head);
     }
 
-    pub fn may_leave(&self) -> bool {
+    pub(crate) fn may_leave(&self) -> bool {
         self.cursor.first_missing().is_none() && self.last_due.is_some_and(|seq| self.cursor.position() >= Some(seq))
     }
 

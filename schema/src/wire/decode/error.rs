@@ -30,7 +30,7 @@ impl Error {
         Self(Box::new(Details { path: Vec::new(), message: message.to_string() }))
     }
 
-    pub fn too_deep() -> Self {
+    pub(crate) fn too_deep() -> Self {
         Self::new(&format_args!("nested deeper than {DEPTH_MAX} levels"))
     }
 
@@ -39,7 +39,7 @@ impl Error {
         self
     }
 
-    pub fn at_index(mut self, index: usize) -> Self {
+    pub(crate) fn at_index(mut self, index: usize) -> Self {
         self.0.path.insert(0, Step::Index(index));
         self
     }

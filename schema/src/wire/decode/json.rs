@@ -90,7 +90,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Reads a number or a Boolean, which has quotes if it is a key.
-    pub fn scalar(&mut self) -> Result<Token<'de>> {
+    pub(crate) fn scalar(&mut self) -> Result<Token<'de>> {
         let token = self.token()?;
         Ok(match token {
             Token::Text(key) if self.passed_key() && key.trim() == key => match key.parse() {
@@ -101,7 +101,7 @@ impl<'de> Cursor<'de> {
         })
     }
 
-    pub fn passed_key(&self) -> bool {
+    pub(crate) fn passed_key(&self) -> bool {
         self.valid[self.offset..].trim_ascii_start().starts_with(b":")
     }
 
@@ -115,7 +115,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Returns whether the innermost container has another element, and closes it if not.
-    pub fn has_next(&mut self) -> Result<bool> {
+    pub(crate) fn has_next(&mut self) -> Result<bool> {
         let ended = matches!(self.peek()?, b']' | b'}');
         if ended {
             self.advance()?;
@@ -136,7 +136,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Reads an earlier token again.
-    pub fn token_at(&self, offset: usize) -> Result<Token<'de>> {
+    pub(crate) fn token_at(&self, offset: usize) -> Result<Token<'de>> {
         Self { offset, fault: None, depth: 1, ..*self }.token()
     }
 

@@ -93,7 +93,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Like `token`, but a binary value opens as an array of its bytes.
-    pub fn array_token(&mut self) -> Result<Token<'de>> {
+    pub(crate) fn array_token(&mut self) -> Result<Token<'de>> {
         if !matches!(self.peek(), Some(Marker::Bin8 | Marker::Bin16 | Marker::Bin32)) {
             return self.token();
         }
@@ -111,7 +111,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Passes the header of the map around a variant and its content, if there is one. That map does not count as a level.
-    pub fn take_variant_map(&mut self) -> Result<bool> {
+    pub(crate) fn take_variant_map(&mut self) -> Result<bool> {
         if !matches!(self.peek(), Some(Marker::FixMap(_) | Marker::Map16 | Marker::Map32)) {
             return Ok(false);
         }
@@ -122,7 +122,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Returns whether the innermost container has another element, and closes it if not.
-    pub fn has_next(&mut self) -> bool {
+    pub(crate) fn has_next(&mut self) -> bool {
         let found = self.unread[self.depth] > 0;
         if found {
             self.unread[self.depth] -= 1;
@@ -152,7 +152,7 @@ impl<'de> Cursor<'de> {
     }
 
     /// Reads an earlier token again.
-    pub fn token_at(&self, offset: usize) -> Result<Token<'de>> {
+    pub(crate) fn token_at(&self, offset: usize) -> Result<Token<'de>> {
         Self::new(&self.input[offset..]).token()
     }
 

@@ -69,7 +69,7 @@ impl<'de> Reader<'de> {
         })
     }
 
-    pub fn take_null(&mut self) -> Result<bool> {
+    pub(crate) fn take_null(&mut self) -> Result<bool> {
         match &mut self.cursor {
             Cursor::Json(cursor) => cursor.take(b'n'),
             Cursor::MessagePack(cursor) => Ok(cursor.take(Marker::Null)),
@@ -77,7 +77,7 @@ impl<'de> Reader<'de> {
     }
 
     /// Passes a MessagePack marker that has no data, if it comes next.
-    pub fn take_marker(&mut self, marker: Marker) -> bool {
+    pub(crate) fn take_marker(&mut self, marker: Marker) -> bool {
         match &mut self.cursor {
             Cursor::Json(_) => false,
             Cursor::MessagePack(cursor) => cursor.take(marker),
@@ -101,7 +101,7 @@ impl<'de> Reader<'de> {
         Elements { depth: self.depth(), reader: self, fields: &[], start: 0, is_list: false, started: 0 }
     }
 
-    pub fn open_array(&mut self, expected: &dyn Expected) -> Result<Elements<'_, 'de>> {
+    pub(crate) fn open_array(&mut self, expected: &dyn Expected) -> Result<Elements<'_, 'de>> {
         let token = match &mut self.cursor {
             Cursor::Json(cursor) => cursor.token(),
             Cursor::MessagePack(cursor) => cursor.array_token(),
@@ -112,7 +112,7 @@ impl<'de> Reader<'de> {
         }
     }
 
-    pub fn open_map(&mut self, expected: &dyn Expected) -> Result<Elements<'_, 'de>> {
+    pub(crate) fn open_map(&mut self, expected: &dyn Expected) -> Result<Elements<'_, 'de>> {
         match self.token()? {
             Token::Map => Ok(self.elements()),
             other => Err(Error::invalid_type(other.unexpected(), expected)),
@@ -120,12 +120,12 @@ impl<'de> Reader<'de> {
     }
 
     /// An array is refused, because it would make the order of fields part of the protocol.
-    pub fn open_struct(&mut self, fields: &'static [&'static str]) -> Result<Elements<'_, 'de>> {
+    pub(crate) fn open_struct(&mut self, fields: &'static [&'static str]) -> Result<Elements<'_, 'de>> {
         Ok(Elements { fields, ..self.open_map(&"an object with named fields")? })
     }
 
     /// A variant is a name, or a map from its name to its content.
-    pub fn open_variant(&mut self) -> Result<Variant<'_, 'de>> {
+    pub(crate) fn open_variant(&mut self) -> Result<Variant<'_, 'de>> {
         let has_content = match &mut self.cursor {
             Cursor::Json(cursor) => cursor.take(b'{')?,
             Cursor::MessagePack(cursor) => cursor.take_variant_map()?,
@@ -192,7 +192,7 @@ impl Elements<'_, '_> {
     }
 
     /// Ends the key or value that was read last.
-    pub fn close_inner(&mut self) -> Result<()> {
+    pub(crate) fn close_inner(&mut self) -> Result<()> {
         self.reader.close_to(self.depth).map_err(|error| self.locate(error))
     }
 
@@ -205,7 +205,7 @@ impl Elements<'_, '_> {
 
     /// Adds the current element of a list to the error's path.
     #[cold]
-    pub fn locate_element(&self, error: Error) -> Error {
+    pub(crate) fn locate_element(&self, error: Error) -> Error {
         if self.is_list { error.at_index(self.started - 1) } else { error }
     }
 

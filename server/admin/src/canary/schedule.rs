@@ -76,7 +76,7 @@ impl Schedule {
     }
 
     /// The `to` label of the latency histogram.
-    pub fn latency_label(&self, peer: Peer, peers: &[Peer]) -> String {
+    pub(crate) fn latency_label(&self, peer: Peer, peers: &[Peer]) -> String {
         if peers.len() <= LABELLED_PEERS_MAX || self.successor(peers) == Some(peer) { peer.node.to_string() } else { "other".to_owned() }
     }
 

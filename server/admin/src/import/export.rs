@@ -8,7 +8,7 @@ use schema::{EventBody, UserId, rest};
 use super::line::{RawLine, date_time};
 
 /// Returns the authors and mentioned users of a page.
-pub fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {
+pub(crate) fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {
     let texts = page.events.iter().chain(&page.marks).filter_map(|event| match &event.body {
         EventBody::Message(message) => Some(&message.text),
         EventBody::Edit { text, .. } => Some(text),

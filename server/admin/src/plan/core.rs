@@ -136,7 +136,7 @@ const MEMORY_MODELS: [[bool; 2]; 3] = [[true, true], [true, false], [false, true
 
 /// Predicts a node's CPU and memory usage from its load.
 #[derive(Clone, Debug)]
-pub struct CostModel {
+pub(crate) struct CostModel {
     cpu: Costs<6>,
     memory: Costs<2>,
     baseline_bytes: f64,
@@ -165,7 +165,7 @@ impl Measurements {
     }
 
     /// Returns `None` if there is too little data.
-    pub fn cost_model(&self) -> Option<CostModel> {
+    pub(crate) fn cost_model(&self) -> Option<CostModel> {
         let cpu_s = self.intervals.iter().map(|it| it.cpu_s).sum::<f64>();
         if self.coverage().messages < MESSAGES_MIN || cpu_s < CPU_S_MIN {
             return None;

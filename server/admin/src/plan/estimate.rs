@@ -239,7 +239,7 @@ pub fn check(run: &Measurements, measured: &Measurements) -> Result<Validation, 
 }
 
 impl Comparison {
-    pub fn relative_error(self) -> f64 {
+    pub(crate) fn relative_error(self) -> f64 {
         self.predicted.likely / self.measured - 1.0
     }
 }

@@ -28,7 +28,7 @@ impl Range {
         Self { low: change(self.low), likely: change(self.likely), high: change(self.high) }
     }
     /// Returns the distance to the farther end, as a fraction of the likely value.
-    pub fn relative_margin(self) -> f64 {
+    pub(crate) fn relative_margin(self) -> f64 {
         (self.high - self.likely).max(self.likely - self.low) / self.likely.max(f64::MIN_POSITIVE)
     }
 }
@@ -42,7 +42,7 @@ pub struct Point<const N: usize> {
 
 /// All models that agree with the measurements.
 #[derive(Clone, Debug)]
-pub struct Costs<const N: usize>(Vec<Model<N>>);
+pub(crate) struct Costs<const N: usize>(Vec<Model<N>>);
 
 #[derive(Clone, Debug)]
 struct Model<const N: usize> {

@@ -22,7 +22,7 @@ pub struct Counters {
 }
 
 #[derive(Clone, Debug)]
-pub struct UsageHistory {
+pub(crate) struct UsageHistory {
     first: Counters,
     last: Counters,
     intervals: Vec<Interval>,

@@ -68,7 +68,7 @@ impl UsageSampler {
     }
 
     /// Returns the embedded store's size, or `None` without one.
-    pub fn store_bytes(&self) -> Option<u64> {
+    pub(crate) fn store_bytes(&self) -> Option<u64> {
         self.0.store.as_deref().map(folder_bytes)
     }
 }

@@ -12,7 +12,7 @@ use store::{Range, RecordsExt};
 use super::Accounts;
 use crate::{Error, name};
 
-pub const PROFILES_MAX: usize = 200;
+pub(crate) const PROFILES_MAX: usize = 200;
 const PARTITIONS_AT_ONCE: usize = 32;
 const USERS_AT_ONCE: usize = 256;
 

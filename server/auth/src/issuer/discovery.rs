@@ -20,7 +20,7 @@ pub struct Metadata {
 }
 
 impl Metadata {
-    pub fn standard_url(settings: &OidcSettings) -> String {
+    pub(crate) fn standard_url(settings: &OidcSettings) -> String {
         format!("{}/.well-known/openid-configuration", settings.issuer.trim_end_matches('/'))
     }
 

@@ -13,7 +13,7 @@ use super::discovery::TENANT;
 
 #[derive(Deserialize)]
 #[serde(try_from = "Document")]
-pub struct KeySet(Vec<Key>);
+pub(crate) struct KeySet(Vec<Key>);
 
 struct Key {
     id: Option<String>,

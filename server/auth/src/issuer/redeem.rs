@@ -27,7 +27,7 @@ pub enum Failure {
     Other(String),
 }
 
-pub struct TokenClient {
+pub(crate) struct TokenClient {
     http: reqwest::Client,
     id: String,
     secret: String,

@@ -21,7 +21,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(5);
 const REDIRECTS_MAX: usize = 3;
 /// The clock difference that token validation tolerates.
-pub const LEEWAY: Duration = Duration::from_secs(30);
+pub(crate) const LEEWAY: Duration = Duration::from_secs(30);
 const BYTES_MAX: usize = 1 << 20;
 /// Keeps a slow provider from occupying all of the node's request permits.
 pub const WAITING_MAX: usize = 128;
@@ -118,7 +118,7 @@ impl<T: DeserializeOwned> Remote<T> {
 }
 
 /// The URL's credentials and query may be secret.
-pub fn printable(url: &str) -> String {
+pub(crate) fn printable(url: &str) -> String {
     url::Url::parse(url).map(|url| format!("{}{}", url.origin().ascii_serialization(), url.path())).unwrap_or_default()
 }
 

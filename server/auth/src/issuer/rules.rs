@@ -151,7 +151,7 @@ impl ClaimRules {
 }
 
 /// A display name for a new account whose token has no proper one.
-pub fn other_display(claims: &Value) -> Option<String> {
+pub(crate) fn other_display(claims: &Value) -> Option<String> {
     let parts: Vec<String> = ["given_name", "family_name"].iter().filter_map(|name| text(claims, name)).collect();
     let name = (!parts.is_empty()).then(|| parts.join(" ")).or_else(|| OTHER_NAME_CLAIMS.iter().find_map(|name| text(claims, name)));
     name.map(|name| without_domains(&name))
@@ -166,7 +166,7 @@ fn without_domains(name: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-pub fn is_true(value: &Value) -> bool {
+pub(crate) fn is_true(value: &Value) -> bool {
     values(value).any(|value| value == "true" || value == "1")
 }
 

@@ -21,7 +21,7 @@ pub struct Expected<'a> {
 
 impl Expected<'_> {
     /// Reloads the key set if the token may be signed by a key that is newer than the cached set.
-    pub async fn verify_remote(self, token: &str, remote: &Remote<KeySet>, url: &str) -> Result<Value, Error> {
+    pub(crate) async fn verify_remote(self, token: &str, remote: &Remote<KeySet>, url: &str) -> Result<Value, Error> {
         let header = jsonwebtoken::decode_header(token).map_err(|_| malformed())?;
         let keys = remote.get(url).await?.matching(header.kid.as_deref(), self.tenant);
         if let Some(claims) = self.try_keys(token, &keys)? {

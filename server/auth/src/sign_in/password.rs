@@ -18,7 +18,7 @@ const PASSES: u32 = 2;
 const LANES: u32 = 1;
 
 #[derive(Clone)]
-pub struct Passwords {
+pub(crate) struct Passwords {
     /// Invariant: hashing uses at most 19 MiB per permit.
     running: Arc<Semaphore>,
     /// One permit per running or queued hash.
@@ -83,7 +83,7 @@ fn hash(password: &[u8]) -> Result<String, Error> {
     Ok(hash.to_string())
 }
 
-pub fn is_bcrypt(hash: &str) -> bool {
+pub(crate) fn is_bcrypt(hash: &str) -> bool {
     ["$2a$", "$2b$", "$2y$"].iter().any(|prefix| hash.starts_with(prefix))
 }
 

@@ -3,7 +3,7 @@
 use super::token::ACCEPTED_FOR_MS;
 
 /// Revocations are reloaded every 30 s. A longer interval means that the node was frozen or the store was unavailable.
-pub const RELOAD_INTERVAL_MAX_MS: u64 = 45_000;
+pub(crate) const RELOAD_INTERVAL_MAX_MS: u64 = 45_000;
 /// For how long the store certainly lists a revocation. The margin covers clock skew and a slow write.
 const REMEMBERED_MS: u64 = ACCEPTED_FOR_MS - 60_000;
 

@@ -342,7 +342,7 @@ impl Tokens {
     }
 
     /// The logins must already be revoked.
-    pub async fn delete_logins(&self, user: UserId) -> Result<(), Error> {
+    pub(crate) async fn delete_logins(&self, user: UserId) -> Result<(), Error> {
         while let Some(row) = self.env.records().scan(Range::all(Login::partition(user), 1)).await?.pop() {
             self.env.records().delete(row.key).await?;
         }

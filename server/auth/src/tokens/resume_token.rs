@@ -17,7 +17,7 @@ const CONTEXT: &[u8] = b"resume";
 const _: () = assert!(LIFE_MS + 60_000 <= ACCEPTED_FOR_MS);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ResumeToken {
+pub(crate) struct ResumeToken {
     pub identity: Identity,
     /// That of the access token. `None` in a chain that began while a node ran release 0.6.0.
     pub lease: Option<Lease>,

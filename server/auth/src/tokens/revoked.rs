@@ -55,13 +55,13 @@ impl Revoked {
     }
 
     /// Counts a login that this node has ended.
-    pub fn count_ended(&mut self, user: UserId, now: u64) {
+    pub(crate) fn count_ended(&mut self, user: UserId, now: u64) {
         self.start_period(now);
         *self.ended.entry(user).or_default() += 1;
     }
 
     /// How long the user must wait before opening another login, if at all.
-    pub fn login_delay_ms(&self, user: UserId, now: u64) -> Option<u32> {
+    pub(crate) fn login_delay_ms(&self, user: UserId, now: u64) -> Option<u32> {
         let is_limited = now / ACCEPTED_FOR_MS == self.period && self.ended.get(&user).is_some_and(|count| *count >= ENDED_LOGINS_MAX);
         is_limited.then_some((ACCEPTED_FOR_MS - now % ACCEPTED_FOR_MS) as u32)
     }

@@ -49,7 +49,7 @@ impl Seals {
     }
 
     /// `context` is authenticated but not included. With the times, it must give each kind of credential a different total length.
-    pub fn seal_times(&self, context: &[u8], identity: Identity, lease: Option<Lease>, times: &[u64]) -> Vec<u8> {
+    pub(crate) fn seal_times(&self, context: &[u8], identity: Identity, lease: Option<Lease>, times: &[u64]) -> Vec<u8> {
         let mut text = [*identity.user.as_bytes(), *identity.login.as_bytes(), *identity.device.as_bytes()].concat();
         text.extend(times.iter().flat_map(|time| time.to_be_bytes()));
         if let Some(Lease { key, expires_at }) = lease {
@@ -61,7 +61,7 @@ impl Seals {
         text
     }
 
-    pub fn open_times<const TIMES: usize>(&self, context: &[u8], sealed: &[u8]) -> Option<Sealed<TIMES>> {
+    pub(crate) fn open_times<const TIMES: usize>(&self, context: &[u8], sealed: &[u8]) -> Option<Sealed<TIMES>> {
         let lease_start = IDS_BYTES + TIMES * 8;
         if sealed.len() != lease_start + TAG_BYTES && sealed.len() != lease_start + LEASE_BYTES + TAG_BYTES {
             return None;

@@ -21,12 +21,12 @@ use crate::metrics::metrics;
 use crate::{Error, Identity};
 
 pub const LIFE_S: u64 = 600;
-pub const LEEWAY_S: u64 = 5;
+pub(crate) const LEEWAY_S: u64 = 5;
 /// How long a newly issued token can be accepted, including the leeway and one second for rounding.
-pub const ACCEPTED_FOR_MS: u64 = (LIFE_S + LEEWAY_S + 1) * 1000;
+pub(crate) const ACCEPTED_FOR_MS: u64 = (LIFE_S + LEEWAY_S + 1) * 1000;
 /// See [`refresh_after_s`].
 const REFRESH_SPREAD_S: u32 = 120;
-pub const AUDIENCE: &str = "hubbub";
+pub(crate) const AUDIENCE: &str = "hubbub";
 /// RFC 9068, 2.1: the type keeps any other signed object from being accepted as an access token.
 const TYPE: &str = "at+jwt";
 const BYTES_MAX: usize = 2048;
@@ -118,7 +118,7 @@ impl Keyring {
     }
 
     /// Whether an access token names the key that signs now.
-    pub fn has_newest_key(&self, token: &str) -> bool {
+    pub(crate) fn has_newest_key(&self, token: &str) -> bool {
         self.strip_access_header(token).is_some()
     }
 

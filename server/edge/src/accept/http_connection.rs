@@ -36,12 +36,12 @@ pub(super) struct Upgrade {
 
 impl HttpConnection {
     /// The other end of the socket, which may be a proxy.
-    pub fn direct_peer(&self) -> Peer {
+    pub(crate) fn direct_peer(&self) -> Peer {
         Peer { address: self.peer.ip(), tls: self.secure }
     }
 
     /// On the first complete request, exchanges the `Unknown` permit for an `Http` one. Returns false if the address is at its limit.
-    pub fn acquire_http_permit(&self, workers: &IoWorkers) -> bool {
+    pub(crate) fn acquire_http_permit(&self, workers: &IoWorkers) -> bool {
         if self.is_proxy {
             return true;
         }
@@ -53,7 +53,7 @@ impl HttpConnection {
     }
 
     /// The current response must be the connection's last.
-    pub fn release_http_permit(&self) {
+    pub(crate) fn release_http_permit(&self) {
         self.address_permit.lock().1 = None;
     }
 }

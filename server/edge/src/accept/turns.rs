@@ -11,7 +11,7 @@ const TURNS_PER_CORE: usize = 4;
 /// Well below the time after which clients give up, so that no handshake is computed for a client that has left.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
-pub struct HandshakeTurns(Semaphore);
+pub(crate) struct HandshakeTurns(Semaphore);
 
 impl HandshakeTurns {
     pub fn new(cores: u32) -> Self {

@@ -4,11 +4,11 @@ use serde_json::json;
 
 use crate::frame::{Opcode, write_head};
 
-pub const KEEP_ALIVE: &str = ":\n\n";
+pub(crate) const KEEP_ALIVE: &str = ":\n\n";
 /// RFC 6455, 7.4.1: the close frame had no code.
 const NO_CLOSE_CODE: u16 = 1005;
 
-pub fn open_event(id: &str, secret: &str) -> String {
+pub(crate) fn open_event(id: &str, secret: &str) -> String {
     format!("event: open\ndata: {}\n\n", json!({ "id": id, "secret": secret }))
 }
 

@@ -128,7 +128,7 @@ impl Stream {
     }
 
     /// Returns the next chunk of a streaming response, or `None` at its end.
-    pub async fn next_chunk(&self) -> Option<String> {
+    pub(crate) async fn next_chunk(&self) -> Option<String> {
         let _ = timeout(SILENCE_MAX, self.until(State::is_readable)).await;
         self.update(State::take_piece).map(|piece| if piece.is_empty() { KEEP_ALIVE.to_owned() } else { piece })
     }

@@ -64,16 +64,16 @@ impl Attention {
     pub fn remove_room(&mut self, room: RoomId) {
         self.typists.remove(&room);
     }
-    pub fn remove_connection(&mut self, index: u32) {
+    pub(crate) fn remove_connection(&mut self, index: u32) {
         self.pending.remove(&index);
     }
 
     /// Remembers that the connection shows a room which it has left.
-    pub fn add_pending(&mut self, index: u32, room: RoomId) {
+    pub(crate) fn add_pending(&mut self, index: u32, room: RoomId) {
         self.pending.entry(index).or_default().push(room);
     }
     /// Returns whether the connection already shows a room that it now subscribes to.
-    pub fn take_pending(&mut self, index: u32, room: RoomId) -> bool {
+    pub(crate) fn take_pending(&mut self, index: u32, room: RoomId) -> bool {
         let Some(rooms) = self.pending.get_mut(&index) else { return false };
         rooms.extract_if(.., |shown| *shown == room).count() > 0
     }

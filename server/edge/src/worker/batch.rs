@@ -110,7 +110,7 @@ impl FrameBatch {
         batches
     }
 
-    pub fn is_for(&self, feed: Feed) -> bool {
+    pub(crate) fn is_for(&self, feed: Feed) -> bool {
         self.feed.is_none_or(|own| own == feed)
     }
 
@@ -137,7 +137,7 @@ impl FrameBatch {
         })
     }
     /// Returns the room's head in the initial sync, or 0 if the sync does not list the room.
-    pub fn synced_head(&self, room: RoomId) -> u64 {
+    pub(crate) fn synced_head(&self, room: RoomId) -> u64 {
         let ready = self.events.iter().find_map(|event| if let ServerEvent::Ready(ready) = event.event() { Some(ready) } else { None });
         let rooms = ready.map_or(&[][..], |ready| &ready.rooms[..]);
         // The rooms are in ID order, except for a few at the end that were between owners.
@@ -184,12 +184,12 @@ impl PendingWrites {
         self.batches.push(batch);
         self.batches.len() as u32 - 1
     }
-    pub fn add_recipient(&mut self, index: u32, batch: u32) {
+    pub(crate) fn add_recipient(&mut self, index: u32, batch: u32) {
         self.runs += u32::from(!std::mem::replace(&mut self.in_run, true));
         self.pairs.push((index, batch));
     }
     /// Adds the connection to those of the `batches` that are for its feed.
-    pub fn add_feed_recipient(&mut self, index: u32, feed: Feed, batches: &[u32]) {
+    pub(crate) fn add_feed_recipient(&mut self, index: u32, feed: Feed, batches: &[u32]) {
         for &batch in batches {
             if self.batches[batch as usize].is_for(feed) {
                 self.add_recipient(index, batch);
@@ -197,7 +197,7 @@ impl PendingWrites {
         }
     }
     /// Adds those of the `batches` that are for its feed for one connection.
-    pub fn send_feed(&mut self, index: u32, feed: Feed, batches: &[Rc<FrameBatch>]) {
+    pub(crate) fn send_feed(&mut self, index: u32, feed: Feed, batches: &[Rc<FrameBatch>]) {
         batches.iter().filter(|batch| batch.is_for(feed)).for_each(|batch| self.send(index, batch.clone()));
     }
     /// Adds a batch for one connection.

@@ -59,11 +59,11 @@ impl Held {
 }
 
 impl Ticks {
-    pub fn next_due_ms(&self) -> Option<u64> {
+    pub(crate) fn next_due_ms(&self) -> Option<u64> {
         self.due.first().map(|(due_ms, _)| *due_ms)
     }
 
-    pub fn is_in_progress(&self, room: RoomId) -> bool {
+    pub(crate) fn is_in_progress(&self, room: RoomId) -> bool {
         self.held.contains_key(&room)
     }
 
@@ -79,19 +79,19 @@ impl Ticks {
     }
 
     /// Makes a connection that has just subscribed skip the events that are held now.
-    pub fn skip_held(&mut self, room: RoomId, index: u32) {
+    pub(crate) fn skip_held(&mut self, room: RoomId, index: u32) {
         self.held.get_mut(&room).into_iter().for_each(|held| _ = held.skipped.insert(index, held.events.len()));
     }
 
     /// Returns the value if the room has no tick in progress.
-    pub fn hold_ephemeral(&mut self, room: RoomId, ephemeral: Ephemeral) -> Option<Ephemeral> {
+    pub(crate) fn hold_ephemeral(&mut self, room: RoomId, ephemeral: Ephemeral) -> Option<Ephemeral> {
         let Some(held) = self.held.get_mut(&room) else { return Some(ephemeral) };
         held.count += 1;
         held.ephemerals.push(ephemeral);
         None
     }
     /// Returns the value if the room has no tick in progress.
-    pub fn hold_trace(&mut self, room: RoomId, trace: WriteTrace) -> Option<WriteTrace> {
+    pub(crate) fn hold_trace(&mut self, room: RoomId, trace: WriteTrace) -> Option<WriteTrace> {
         let Some(held) = self.held.get_mut(&room) else { return Some(trace) };
         held.traces.push(trace);
         None

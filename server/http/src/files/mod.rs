@@ -19,7 +19,8 @@ use super::request::{Caller, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
 pub(crate) use transfer::FileBody;
-pub use transfer::{add_headers, deadline};
+pub(crate) use transfer::add_headers;
+pub use transfer::deadline;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -33,7 +33,7 @@ pub fn deadline(request: &Request) -> Option<Duration> {
 }
 
 /// Adds the headers that the errors of these routes need too.
-pub fn add_headers(route: &str, headers: &mut HeaderMap) {
+pub(crate) fn add_headers(route: &str, headers: &mut HeaderMap) {
     if route.starts_with("/v1/uploads") {
         headers.insert("tus-resumable", HeaderValue::from_static("1.0.0"));
         headers.insert("tus-version", HeaderValue::from_static("1.0.0"));

@@ -226,7 +226,7 @@ impl AddressChange {
     }
 
     /// For a step that sets the address only if the account has none.
-    pub async fn finish_if_first(self, http: &Http) -> Result<(), hubbub_auth::Error> {
+    pub(crate) async fn finish_if_first(self, http: &Http) -> Result<(), hubbub_auth::Error> {
         if self.former.is_none() && http.0.auth.sign_in.verified_address(self.user).await?.is_some() {
             self.finish(http).await?;
         }

@@ -87,7 +87,7 @@ impl ServerKey {
     }
 
     /// Errors: `not_found` if the request is limited to a tenant that does not own the account.
-    pub async fn check_user(&self, http: &Http, user: UserId) -> Result<(), Problem> {
+    pub(crate) async fn check_user(&self, http: &Http, user: UserId) -> Result<(), Problem> {
         if self.1.is_some() && http.service::<Tenants>()?.of_user(user).await? != self.1 {
             return Err(tenants::no_user());
         }
@@ -152,7 +152,7 @@ fn require(key: &ApiKeyRecord, scope: ApiScope) -> Result<(), Problem> {
 }
 
 /// An administrator's credentials could create a key with every scope, and disabling the account could lock administrators out.
-pub fn refuse_admin(is_admin: bool) -> Result<(), Problem> {
+pub(crate) fn refuse_admin(is_admin: bool) -> Result<(), Problem> {
     decide(Principal::ApiKey, Action::ManageAccount { is_admin }, &Facts::of(Context::default()))
         .map_err(|_| Problem::new(ErrorCode::Forbidden, "the server API cannot manage an administrator's account; demote it first"))
 }

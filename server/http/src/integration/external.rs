@@ -16,7 +16,7 @@ use crate::{Http, Problem};
 
 const PREFIX: &str = "ext:";
 
-pub fn is_in_path(uri: &Uri) -> bool {
+pub(crate) fn is_in_path(uri: &Uri) -> bool {
     uri.path().split('/').any(is_external)
 }
 
@@ -44,7 +44,7 @@ pub(super) fn in_field(path: &str, problem: Problem) -> Problem {
 }
 
 /// The room that a user's request names by its id or its external id. The caller must check that the user may see it.
-pub async fn room_of_user(http: &Http, user: UserId, name: &str) -> Result<RoomId, Problem> {
+pub(crate) async fn room_of_user(http: &Http, user: UserId, name: &str) -> Result<RoomId, Problem> {
     match name.strip_prefix(PREFIX) {
         Some(external_id) => Ok(http.service::<Tenants>()?.room_named(Some(user), external_id).await?),
         None => name.parse().map_err(|_| ErrorCode::NotFound.into()),
@@ -75,7 +75,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    pub async fn user_in_header(&self, value: &str) -> Result<Option<UserId>, Problem> {
+    pub(crate) async fn user_in_header(&self, value: &str) -> Result<Option<UserId>, Problem> {
         match decode(value) {
             Some(text) => self.user(&text).await,
             None => Ok(None),
@@ -83,13 +83,13 @@ impl<'a> Resolver<'a> {
     }
 
     /// Errors: `bad_request`, and `not_found` for an unknown external id.
-    pub async fn user_in_body(&self, value: &str) -> Result<UserId, Problem> {
+    pub(crate) async fn user_in_body(&self, value: &str) -> Result<UserId, Problem> {
         let text = decode_external(value).ok_or_else(invalid_id)?;
         self.user(&text).await?.ok_or_else(invalid_id)
     }
 
     /// Errors: `bad_request`.
-    pub fn room_in_body(&self, value: &str) -> Result<RoomId, Problem> {
+    pub(crate) fn room_in_body(&self, value: &str) -> Result<RoomId, Problem> {
         decode_external(value).and_then(|text| self.room(&text)).ok_or_else(invalid_id)
     }
 
@@ -99,7 +99,7 @@ impl<'a> Resolver<'a> {
     }
 
     /// Replaces external ids in the URI and in the parameters that handlers extract.
-    pub async fn rewrite_path(&self, route: &Route, parts: &mut Parts) -> Result<(), Problem> {
+    pub(crate) async fn rewrite_path(&self, route: &Route, parts: &mut Parts) -> Result<(), Problem> {
         if !is_in_path(&parts.uri) {
             return Ok(());
         }

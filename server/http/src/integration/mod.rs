@@ -27,7 +27,8 @@ use features::server_api::{ApiKeys, AppData, ServerRooms};
 use store::Ephemeral;
 use store::ephemeral::Budget;
 
-pub use access::{Operator, ServerKey, api_key, refuse_admin};
+pub(crate) use access::refuse_admin;
+pub use access::{Operator, ServerKey, api_key};
 pub(crate) use external::room_of_user;
 
 /// What the handlers of the server API use.

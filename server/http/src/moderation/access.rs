@@ -75,7 +75,7 @@ impl Moderator {
     /// Like `scope`, but also accepts a channel or group, and returns it with the scope that holds its sanctions.
     ///
     /// A group yields the server scope, although the caller has rights over that group alone.
-    pub async fn scope_or_channel(self, http: &Http, name: &str, action: Action) -> Result<(RoomId, Option<RoomId>), Problem> {
+    pub(crate) async fn scope_or_channel(self, http: &Http, name: &str, action: Action) -> Result<(RoomId, Option<RoomId>), Problem> {
         let target = if name == "server" { SERVER } else { name.parse::<RoomId>().map_err(|_| invalid_scope())? };
         self.check(http, target, action).await?;
         if target == SERVER {

@@ -40,7 +40,7 @@ impl<'a> Names<'a> {
     }
 
     /// The caller's groups and channels, and channels that the caller may join. Matches in the name come before those in the topic.
-    pub async fn find_rooms(&self, text: &str, limit: usize) -> Result<Vec<SearchRoom>, Problem> {
+    pub(crate) async fn find_rooms(&self, text: &str, limit: usize) -> Result<Vec<SearchRoom>, Problem> {
         let mut rooms = self.unjoined().await?.clone();
         for own in &self.own_rooms {
             match own.kind {
@@ -135,7 +135,7 @@ impl<'a> Names<'a> {
     }
 
     /// Like [`Self::rooms`], among the public channels that the caller has not joined.
-    pub async fn unjoined_rooms(&self, names: &[String]) -> Result<Vec<RoomId>, Problem> {
+    pub(crate) async fn unjoined_rooms(&self, names: &[String]) -> Result<Vec<RoomId>, Problem> {
         let is_own = |id: RoomId| self.own_rooms.iter().any(|own| own.room == id && own.kind != RoomKind::Workspace);
         if !names.is_empty() && names.iter().all(|name| name.parse().is_ok_and(is_own)) {
             return Ok(Vec::new());

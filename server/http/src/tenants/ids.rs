@@ -27,13 +27,13 @@ const NOT_IDS: &[&str] = &[
     "topic",
 ];
 
-pub fn ids_in_query(query: &str) -> HashSet<Uuid> {
+pub(crate) fn ids_in_query(query: &str) -> HashSet<Uuid> {
     let pairs = url::form_urlencoded::parse(query.as_bytes()).filter(|(name, _)| !NOT_IDS.contains(&&**name));
     pairs.flat_map(|(_, list)| list.split(',').filter_map(|id| id.trim().parse::<Uuid>().ok()).collect::<Vec<_>>()).collect()
 }
 
 /// The ids in a body. It ignores the body's type, so it also finds the ids of a struct that is sent as an array.
-pub struct BodyIds(pub HashSet<Uuid>);
+pub(crate) struct BodyIds(pub HashSet<Uuid>);
 
 impl<'de> Deserialize<'de> for BodyIds {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

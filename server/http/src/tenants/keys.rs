@@ -50,7 +50,7 @@ fn rule(route: &Route) -> Option<Rule> {
 }
 
 /// Attaches a limited key to the request, if the request stays inside its workspace. Errors: `not_found` for any other id.
-pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
+pub(crate) async fn confine(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
     let Some(rule) = rule(route).filter(|_| !request.headers().contains_key("hubbub-user")) else { return Ok(request) };
     let (mut parts, mut body) = request.into_parts();
     let key = ServerKey::authenticate(http, &parts.headers).await?;

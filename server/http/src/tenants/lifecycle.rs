@@ -44,7 +44,7 @@ fn require_operator(key: &ServerKey) -> Result<(), Problem> {
 }
 
 /// A suspended tenant's key can only read, export and remove its data.
-pub async fn admit_key(http: &Http, route: &Route, key: &ServerKey) -> Result<(), Problem> {
+pub(crate) async fn admit_key(http: &Http, route: &Route, key: &ServerKey) -> Result<(), Problem> {
     if matches!(route.method, "get" | "delete") || matches!(route.name, "serverStartExport" | "disconnectUser") {
         return Ok(());
     }

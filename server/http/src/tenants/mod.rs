@@ -25,7 +25,7 @@ use super::request::Key;
 use super::{Http, Problem};
 
 /// A key that acts as a user is the application itself, so the user's permissions do not limit it.
-pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
+pub(crate) async fn confine(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
     let is_key = api_key(request.headers()).is_some();
     let who = request.extensions().get::<Identity>().copied();
     let permission = match route.name {

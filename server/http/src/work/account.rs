@@ -72,13 +72,13 @@ impl Account {
         self.stall_forgotten_at_ms.load(Ordering::Relaxed) > now_ms
     }
 
-    pub fn has_recent_work(&self, now_ms: u64) -> bool {
+    pub(crate) fn has_recent_work(&self, now_ms: u64) -> bool {
         self.recent.lock().idle_at() > now_ms
     }
 }
 
 #[derive(Clone)]
-pub struct Charge {
+pub(crate) struct Charge {
     pub limits: WorkLimits,
     pub account: Arc<Account>,
     user: UserId,

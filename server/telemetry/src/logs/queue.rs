@@ -41,7 +41,7 @@ impl Queue {
     }
 
     /// Queues the line beyond the limit too, and waits until it is written.
-    pub fn write_last(&self, line: &[u8]) {
+    pub(crate) fn write_last(&self, line: &[u8]) {
         self.push(line, usize::MAX);
         self.flush();
     }
@@ -54,7 +54,7 @@ impl Queue {
     }
 
     /// The lines dropped since the start.
-    pub fn dropped_lines(&self) -> u64 {
+    pub(crate) fn dropped_lines(&self) -> u64 {
         self.0.state.lock().dropped_lines
     }
 

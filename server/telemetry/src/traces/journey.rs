@@ -71,7 +71,7 @@ pub fn summary(trace: &MergedTrace) -> String {
     parts.join("; ")
 }
 
-pub fn describe_step(step: &Step) -> String {
+pub(crate) fn describe_step(step: &Step) -> String {
     match step {
         Step::Received {} => "received from its sender".into(),
         Step::Forwarded { to } => format!("forwarded to the room's owner, node {to}"),

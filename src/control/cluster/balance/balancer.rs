@@ -14,7 +14,7 @@ use super::pace::{LIMIT_MIN, Pace};
 use super::shares::{Load, shares};
 
 /// A node with this many connections reports without being asked, which starts the rounds.
-pub const REPORTED_MIN: u32 = 50;
+pub(crate) const REPORTED_MIN: u32 = 50;
 /// A cluster with fewer connections moves none.
 const BALANCED_MIN: f64 = 200.0;
 /// An attempt starts when a node is further from its share than this, and ends when all are within `EVEN`.
@@ -74,7 +74,7 @@ pub struct Round {
 }
 
 #[derive(Debug, Default)]
-pub struct Balancer {
+pub(crate) struct Balancer {
     round: u64,
     nodes: BTreeMap<NodeId, Tracked>,
     /// The previous round's nodes with their incarnations, and whether each was a target.
@@ -266,7 +266,7 @@ impl Balancer {
 }
 
 /// Chooses among `targets` in proportion to their counts. `random` is uniform over all its values.
-pub fn choose_target<T>(targets: &[(T, u32)], random: u32) -> Option<&T> {
+pub(crate) fn choose_target<T>(targets: &[(T, u32)], random: u32) -> Option<&T> {
     let mut position = random.checked_rem(count(targets))?;
     for (target, count) in targets {
         match position.checked_sub(*count) {

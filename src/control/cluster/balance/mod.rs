@@ -54,7 +54,7 @@ struct ReportNotice {
 
 /// Its tasks end when the I/O workers have been dropped.
 #[derive(Clone)]
-pub struct Balancing {
+pub(crate) struct Balancing {
     pub node: Node,
     pub membership: Membership,
     pub health: Health,

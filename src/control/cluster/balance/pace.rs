@@ -49,7 +49,7 @@ impl Pace {
         None
     }
 
-    pub fn on_moves(&mut self, moves: u32, live: u32) {
+    pub(crate) fn on_moves(&mut self, moves: u32, live: u32) {
         self.in_flight = Some(InFlight { moves, live_before: live, live_since: None });
     }
 }

@@ -34,7 +34,7 @@ impl Segment {
 
 /// A slot's segments, oldest first: the live ones, and those whose removal has started.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Segments {
+pub(crate) struct Segments {
     pub live: Vec<Segment>,
     pub dropped: Vec<u64>,
 }

@@ -15,7 +15,7 @@ type ListRow = (i64, Option<i64>, Option<bool>);
 
 /// The static columns of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SegmentState {
+pub(crate) struct SegmentState {
     pub epoch: u64,
     pub head: u64,
     pub last_batch: Option<Uuid>,

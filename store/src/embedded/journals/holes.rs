@@ -17,7 +17,7 @@ use crate::encryption::{Keys, block_context, row_context};
 use crate::recovery::{LostEvents, Position};
 use crate::{Error, Row, records};
 
-pub struct Holes<'a> {
+pub(crate) struct Holes<'a> {
     tables: &'a Tables,
     keys: Option<Keys>,
 }

@@ -26,7 +26,7 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    pub fn highest_epoch(&self) -> u64 {
+    pub(crate) fn highest_epoch(&self) -> u64 {
         self.slots.values().map(|slot| slot.ledger.epoch()).max().unwrap_or(0)
     }
 }
@@ -46,7 +46,7 @@ pub fn load(folder: &Path, tables: &Tables, marked: Marked, master: Option<&Mast
 }
 
 /// Returns the journals, or a description of the first damage.
-pub fn examine(folder: &Path, tables: &Tables, marked: Marked) -> Result<Result<Loaded, String>, Error> {
+pub(crate) fn examine(folder: &Path, tables: &Tables, marked: Marked) -> Result<Result<Loaded, String>, Error> {
     let shown = folder.display();
     let group = tables.counter("group")?;
     if marked.tables > group {

@@ -23,8 +23,9 @@ use super::log::Log;
 use super::open::{Tables, unusable};
 use crate::clock::now_ms;
 use crate::{Append, Appended, Error, Fenced};
-pub use load::{Loaded, examine, load};
-pub use salvage::Salvage;
+pub(crate) use load::examine;
+pub use load::{Loaded, load};
+pub(crate) use salvage::Salvage;
 use slot::Slot;
 use thresholds::TrimThresholds;
 pub use view::Moment;
@@ -68,7 +69,7 @@ impl Journals {
     }
 
     /// Does not wait for the writer.
-    pub fn may_trim(&self, slot: SlotId, upto: u64) -> bool {
+    pub(crate) fn may_trim(&self, slot: SlotId, upto: u64) -> bool {
         self.thresholds.may_drop(slot, upto, now_ms())
     }
 }

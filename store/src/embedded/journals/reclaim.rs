@@ -16,7 +16,7 @@ const READ_BYTES: usize = 4096;
 impl State {
     /// Moves some blocks if the log is too long. It moves more than the last group appended, so that the log stops growing. Returns the
     /// bytes moved.
-    pub fn limit_log(&mut self, appended_blocks: usize, appended_bytes: usize) -> Result<usize, Error> {
+    pub(crate) fn limit_log(&mut self, appended_blocks: usize, appended_bytes: usize) -> Result<usize, Error> {
         if self.log.files().count() <= FILES_MAX {
             return Ok(0);
         }
@@ -24,13 +24,13 @@ impl State {
     }
 
     /// Ends the active file. Returns the last group in the log.
-    pub fn seal_log(&mut self) -> Result<u64, Error> {
+    pub(crate) fn seal_log(&mut self) -> Result<u64, Error> {
         self.log.seal()?;
         Ok(self.log.last_group())
     }
 
     /// Takes one step towards deleting the files up to `group`, which must be sealed. Returns `false` if they are all gone.
-    pub fn evacuate_log(&mut self, group: u64) -> Result<bool, Error> {
+    pub(crate) fn evacuate_log(&mut self, group: u64) -> Result<bool, Error> {
         if self.log.files().oldest().is_none_or(|oldest| oldest > group) {
             return Ok(false);
         }
@@ -40,7 +40,7 @@ impl State {
 
     /// Deletes the files that are no longer needed. The sync first makes the trims and moves durable that emptied them, along with the
     /// history and watermarks written before those.
-    pub fn release_log(&mut self) -> Result<(), Error> {
+    pub(crate) fn release_log(&mut self) -> Result<(), Error> {
         if !std::mem::take(&mut self.may_release) {
             return Ok(());
         }

@@ -70,7 +70,7 @@ impl Remains {
     }
 }
 
-pub struct Salvage {
+pub(crate) struct Salvage {
     slots: BTreeMap<SlotId, Remains>,
     /// No group or file of the log has a higher number.
     last_group: u64,

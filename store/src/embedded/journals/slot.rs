@@ -26,12 +26,12 @@ pub struct Slot {
 
 impl Slot {
     /// The first block in the log; `head + 1` if there is none.
-    pub fn first_logged(&self) -> u64 {
+    pub(crate) fn first_logged(&self) -> u64 {
         self.ledger.head() + 1 - self.logged.len() as u64
     }
 
     /// The rows of the head, and of the segments that start above block `after`.
-    pub fn ledger_rows(&self, id: SlotId, after: u64) -> impl Iterator<Item = Row> + use<'_> {
+    pub(crate) fn ledger_rows(&self, id: SlotId, after: u64) -> impl Iterator<Item = Row> + use<'_> {
         let Self { ledger, .. } = self;
         let segments = ledger.segments().iter().filter(move |segment| segment.first > after).map(move |segment| {
             let key = layout::segment_key(id, segment.first);

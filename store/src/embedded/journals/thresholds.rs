@@ -10,7 +10,7 @@ use crate::ledger::Ledger;
 
 /// Has an entry for each slot with retained blocks.
 #[derive(Default)]
-pub struct TrimThresholds(Mutex<BTreeMap<SlotId, Threshold>>);
+pub(crate) struct TrimThresholds(Mutex<BTreeMap<SlotId, Threshold>>);
 
 /// A slot's oldest segment.
 struct Threshold {

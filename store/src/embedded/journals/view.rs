@@ -72,7 +72,7 @@ impl Moment {
     }
 
     /// The rows that complete the snapshot's journal keyspace, as if every block had moved to the tables. Checksums are not verified.
-    pub fn journal_rows(&self) -> impl Iterator<Item = Result<Row, Error>> + use<'_> {
+    pub(crate) fn journal_rows(&self) -> impl Iterator<Item = Result<Row, Error>> + use<'_> {
         self.slots.iter().filter(|(_, slot)| slot.ledger.epoch() != 0).flat_map(move |(id, slot)| {
             let blocks =
                 slot.logged.iter().zip(slot.first_logged()..).map(move |(location, number)| {

@@ -16,7 +16,7 @@ const PAGE_BYTES: usize = 4096;
 const GROWTH_MIN: usize = 32 << 10;
 const GROWTH_MAX: usize = 512 << 10;
 
-pub struct Appender {
+pub(crate) struct Appender {
     buffered: Arc<OpenFile>,
     /// `None` if the file system has no direct I/O.
     direct: Option<File>,

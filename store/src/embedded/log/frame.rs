@@ -19,7 +19,7 @@ const CHECKSUM_BYTES: usize = 8;
 pub(super) const GROUP_HEADER_BYTES: usize = CHECKSUM_BYTES + 8 + 4;
 
 /// Adds a block to a group, which starts empty. Returns the position of the entry's value.
-pub fn put_block(group: &mut Vec<u8>, append: &Append, entry: Entry) -> Range<usize> {
+pub(crate) fn put_block(group: &mut Vec<u8>, append: &Append, entry: Entry) -> Range<usize> {
     if group.is_empty() {
         group.resize(GROUP_HEADER_BYTES, 0);
     }
@@ -33,7 +33,7 @@ pub fn put_block(group: &mut Vec<u8>, append: &Append, entry: Entry) -> Range<us
 }
 
 /// Fills in the header of a group that has at least one block.
-pub fn finish_group(group: &mut [u8], number: u64) {
+pub(crate) fn finish_group(group: &mut [u8], number: u64) {
     let length = (group.len() - GROUP_HEADER_BYTES) as u32;
     let (checksum, rest) = group.split_at_mut(CHECKSUM_BYTES);
     rest[..8].copy_from_slice(&number.to_be_bytes());
@@ -81,7 +81,7 @@ impl<'a> Group<'a> {
     }
 
     /// Whether the lengths of the entries add up to that of the group.
-    pub fn is_framed(&self) -> bool {
+    pub(crate) fn is_framed(&self) -> bool {
         self.blocks().last().is_some_and(|last| last.end == self.end)
     }
 

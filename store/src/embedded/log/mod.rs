@@ -26,9 +26,9 @@ use crate::{Append, Error};
 use appender::Appender;
 
 pub const FOLDER: &str = "journal";
-pub const EXTENSION: &str = "blocks";
+pub(crate) const EXTENSION: &str = "blocks";
 /// With these limits, a position in a file fits in 32 bits.
-pub const GROUP_BYTES_MAX: usize = 1 << 30;
+pub(crate) const GROUP_BYTES_MAX: usize = 1 << 30;
 const FILE_BYTES_MAX: u64 = 256 << 20;
 
 /// The position of a block's value.
@@ -107,12 +107,12 @@ impl Log {
     }
 
     /// The last durable group.
-    pub fn last_group(&self) -> u64 {
+    pub(crate) fn last_group(&self) -> u64 {
         self.last_group
     }
 
     /// The first group of the file that the next write goes to. All files before it are sealed.
-    pub fn active_file(&self) -> u64 {
+    pub(crate) fn active_file(&self) -> u64 {
         self.active_file
     }
 
@@ -150,7 +150,7 @@ impl Log {
     }
 
     /// Deletes the files before the one that starts at group `first`.
-    pub fn remove_before(&mut self, first: u64) -> Result<(), Error> {
+    pub(crate) fn remove_before(&mut self, first: u64) -> Result<(), Error> {
         let kept = self.files.0.split_off(&first);
         std::mem::replace(&mut self.files.0, kept).values().try_for_each(|file| remove(&file.path))
     }

@@ -20,7 +20,7 @@ pub trait Visitor {
     fn raw(&mut self, bytes: &[u8]);
 }
 
-pub fn read_journal_log(bytes: &[u8], visitor: &mut impl Visitor) {
+pub(crate) fn read_journal_log(bytes: &[u8], visitor: &mut impl Visitor) {
     let mut end = 0;
     for group in frame::groups(bytes) {
         for block in group.blocks() {

@@ -3,7 +3,7 @@
 const MATCH_BYTES_MIN: usize = 4;
 
 /// Stops at the first invalid sequence, or at a match that would exceed `length`.
-pub fn decompress(mut input: &[u8], length: usize) -> Vec<u8> {
+pub(crate) fn decompress(mut input: &[u8], length: usize) -> Vec<u8> {
     let mut output = Vec::new();
     while sequence(&mut input, &mut output, length).is_some() {}
     output

@@ -48,7 +48,7 @@ impl Words {
         }
     }
 
-    pub fn count_in_file(&self, file: &File, counts: &mut [u64]) -> io::Result<()> {
+    pub(crate) fn count_in_file(&self, file: &File, counts: &mut [u64]) -> io::Result<()> {
         // A match that starts in the last bytes of a chunk is counted with the next chunk.
         let overlap = self.words.iter().map(Vec::len).max().unwrap_or(0);
         let mut buffer = Vec::new();
@@ -62,7 +62,7 @@ impl Words {
     }
 
     /// Counts in a file, or in all files below a directory. A missing path has no matches.
-    pub fn count_below(&self, path: &Path) -> io::Result<Vec<u64>> {
+    pub(crate) fn count_below(&self, path: &Path) -> io::Result<Vec<u64>> {
         let mut counts = self.zeros();
         if path.try_exists()? {
             for file in super::files::list(path)? {

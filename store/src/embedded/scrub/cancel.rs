@@ -17,14 +17,14 @@ thread_local! {
 }
 
 /// A compaction that `compact` runs on this thread fails once `space.is_closing` is set.
-pub fn when_closing<T>(space: &Arc<Space>, compact: impl FnOnce() -> T) -> T {
+pub(crate) fn when_closing<T>(space: &Arc<Space>, compact: impl FnOnce() -> T) -> T {
     WATCHED.set(Some(space.clone()));
     let result = compact();
     WATCHED.set(None);
     result
 }
 
-pub fn filter_factory(_keyspace: &str) -> Option<Arc<dyn Factory>> {
+pub(crate) fn filter_factory(_keyspace: &str) -> Option<Arc<dyn Factory>> {
     Some(Arc::new(CancelFactory))
 }
 

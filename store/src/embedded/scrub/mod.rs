@@ -24,7 +24,7 @@ use crate::clock::now_ms;
 /// Room for the log padding and the flushes around it.
 const HEADROOM_BYTES: u64 = 128 << 20;
 
-pub struct Scrubber {
+pub(crate) struct Scrubber {
     tables: Tables,
     journals: Arc<Journals>,
     folder: PathBuf,

@@ -21,7 +21,7 @@ const CONNECT_RETRIES: usize = 1;
 #[cfg(target_os = "linux")]
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub struct RedisClient {
+pub(crate) struct RedisClient {
     route: Route,
     connection: Mutex<Connection>,
 }

@@ -13,7 +13,7 @@ use crate::{Accounts, Error};
 const WORDS_MAX: usize = 3;
 
 #[derive(Default)]
-pub struct Candidates {
+pub(crate) struct Candidates {
     /// Matches at the start of a word come first.
     pub users: Vec<UserId>,
     /// Whether every match is among them.

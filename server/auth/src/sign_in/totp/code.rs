@@ -9,22 +9,22 @@ use crate::{Error, secret, unicode};
 const STEP_MS: u64 = 30_000;
 
 /// 160 random bits in Base32.
-pub fn new_secret() -> Result<String, Error> {
+pub(crate) fn new_secret() -> Result<String, Error> {
     Ok(BASE32_NOPAD.encode(&secret::salt()?[..20]))
 }
 
 /// 80 random bits, too many to recover from an unsalted hash.
-pub fn new_recovery_code() -> Result<String, Error> {
+pub(crate) fn new_recovery_code() -> Result<String, Error> {
     let code = BASE32_NOPAD.encode(&secret::salt()?[..10]).to_lowercase();
     Ok([&code[..4], &code[4..8], &code[8..12], &code[12..]].join("-"))
 }
 
-pub fn recovery_hash(code: &str) -> String {
+pub(crate) fn recovery_hash(code: &str) -> String {
     HEXLOWER.encode(&secret::hash(normalise(code)))
 }
 
 /// The time step of a valid code. One step of clock drift is allowed in each direction.
-pub fn matching_step(secret: &str, code: &str, now_ms: u64) -> Option<u64> {
+pub(crate) fn matching_step(secret: &str, code: &str, now_ms: u64) -> Option<u64> {
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &BASE32_NOPAD.decode(secret.as_bytes()).ok()?);
     let code = normalise(code);
     let now = now_ms / STEP_MS;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::Hash;
 
-pub const INTERVAL_MS: u64 = 10_000;
+pub(crate) const INTERVAL_MS: u64 = 10_000;
 /// More than the program has logging call sites. Kinds beyond this limit are never suppressed.
 const KINDS_MAX: usize = 2_048;
 
@@ -17,7 +17,7 @@ pub enum Decision {
 
 /// Lines of one kind that were not written.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Suppressed<K> {
+pub(crate) struct Suppressed<K> {
     pub kind: K,
     pub lines: u64,
     /// The message of the first suppressed line.
@@ -25,7 +25,7 @@ pub struct Suppressed<K> {
 }
 
 #[derive(Debug)]
-pub struct Repeats<K> {
+pub(crate) struct Repeats<K> {
     lines_max: u32,
     kinds: HashMap<K, KindState>,
 }

@@ -16,7 +16,7 @@ use tracing_subscriber::layer::Context;
 use self::core::{Decision, Suppressed};
 use super::fields::{MESSAGE, fields};
 
-pub use self::core::INTERVAL_MS;
+pub(crate) use self::core::INTERVAL_MS;
 
 /// Maximum length of the sample message in a summary.
 const TEXT_BYTES_MAX: usize = 200;
@@ -40,7 +40,7 @@ impl Hash for CallSite {
 
 /// Clones share their state.
 #[derive(Clone)]
-pub struct Repeats(Arc<Inner>);
+pub(crate) struct Repeats(Arc<Inner>);
 
 struct Inner {
     started: Instant,

@@ -12,7 +12,7 @@ const RELEASE: &str = concat!("hubbub@", env!("CARGO_PKG_VERSION"));
 /// Frames of the logging and panic machinery, which lie between an error's origin and the captured stack.
 const INTERNAL_FRAMES: [&str; 5] = ["backtrace", "tracing", "hubbub_telemetry::logs", "panic", "rust_begin_unwind"];
 
-pub fn from_report(mut report: Report, node: Option<u64>) -> Event<'static> {
+pub(crate) fn from_report(mut report: Report, node: Option<u64>) -> Event<'static> {
     report.stack.resolve();
     let is_panic = report.is_panic();
     let Report { at, metadata, fields, context, stack } = report;

@@ -109,7 +109,7 @@ fn count(outcome: &'static str, reports: u64) {
 }
 
 /// Registers the counters, so that their series start at 0.
-pub fn register_counters() {
+pub(crate) fn register_counters() {
     ["sent", "failed", "dropped"].into_iter().for_each(|outcome| count(outcome, 0));
 }
 

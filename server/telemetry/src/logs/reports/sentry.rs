@@ -51,7 +51,7 @@ fn parse_dsn(dsn: &str) -> Result<Dsn, String> {
     })
 }
 
-pub struct Sentry {
+pub(crate) struct Sentry {
     envelopes: String,
     auth: String,
     client: Client,
