@@ -90,7 +90,9 @@ test('Enter passes over a weak suggestion, a paste keeps its link, and a long lo
 test('a name is looked up when the members are not loaded, and @channel needs permission', async () => {
   await open('lookup', { serviceWorkers: 'block' }, ben);
   const cat = await api.person('Cat');
-  await tab.page.route(/\/members|ids=|\/batch/, (route) => route.abort());
+  await tab.page.route(/\/members|ids=|\/batch/, (route) =>
+    route.request().postData()?.includes('users?q=') ? route.continue() : route.abort(),
+  );
   for (const each of [workspace, room]) await api.ask('PUT', `/v1/rooms/${each}/members/${cat.id}`, ann, {});
   await tab.list.getByText('added').waitFor();
   await tab.say(`@${cat.name} @channel hello`);
