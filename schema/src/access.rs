@@ -29,18 +29,6 @@ pub struct RoomAccess {
     pub react: bool,
 }
 
-/// Decodes [`RoomAccess`] from a client and rejects unknown fields by name. Stored rooms and peers may have newer fields.
-#[derive(Deserialize)]
-#[serde(remote = "RoomAccess", deny_unknown_fields)]
-pub(crate) struct RequestedAccess {
-    #[serde(default)]
-    viewers: ViewerPolicy,
-    #[serde(default)]
-    post: bool,
-    #[serde(default)]
-    react: bool,
-}
-
 /// Limits what all viewers of a room together can send to its audience. Members, moderators and the backend are exempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(deny_unknown_fields))]

@@ -7,7 +7,7 @@ use ::cluster::Member;
 use actors::Node;
 use anyhow::Context;
 use hubbub_admin::ExecuteCommand;
-use hubbub_admin::observe::{self, Observer};
+use hubbub_admin::observe::Observer;
 use hubbub_config::Config;
 use hubbub_telemetry::health::Health;
 
@@ -15,9 +15,9 @@ use super::address::bind;
 
 /// The port opens first, so that operators can see why a node is not ready. `observer` is set once the node is serving.
 pub(crate) async fn open_port(config: &Config, health: &Health, observer: &observe::ObserverCell) -> anyhow::Result<SocketAddr> {
-    let metrics = hubbub_admin::metrics::install()?;
-    features::task::spawn(hubbub_admin::metrics::upkeep(metrics.clone()));
-    features::task::spawn(hubbub_admin::metrics::measure_runtime_lag());
+    let metrics = hubbub_telemetry::metrics::install()?;
+    features::task::spawn(hubbub_telemetry::metrics::upkeep(metrics.clone()));
+    features::task::spawn(hubbub_telemetry::metrics::measure_runtime_lag());
     let listener = bind(config.listen.admin, "listen.admin").await?;
     let address = listener.local_addr()?;
     let port = hubbub_admin::port::router(hubbub_admin::port::Port { health: health.clone(), metrics, observer: Some(observer.clone()) });
@@ -27,10 +27,10 @@ pub(crate) async fn open_port(config: &Config, health: &Health, observer: &obser
 
 /// Serves this node's metrics to other nodes, and exports its traces.
 pub fn observe(config: &Config, node: &Node, member: &Arc<Member>) -> anyhow::Result<Observer> {
-    let metrics = hubbub_admin::metrics::install()?;
-    node.on_metrics(move |names| hubbub_admin::metrics::current_values(&metrics, names));
+    let metrics = hubbub_telemetry::metrics::install()?;
+    node.on_metrics(move |names| hubbub_telemetry::metrics::current_values(&metrics, names));
     if let Some(collector) = config.trace.collector()? {
-        features::task::spawn(observe::export(node.clone(), collector));
+        features::task::spawn(hubbub_telemetry::traces::export(node.clone(), collector));
     }
     Ok(Observer::new(node.clone(), Some(member.clone())))
 }

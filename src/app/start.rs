@@ -238,7 +238,7 @@ impl Startup<'_> {
             personal_data: Vec::new(),
             room_data: Vec::new(),
         };
-        let reporter = Reporter::new(hubbub_admin::metrics::install()?, self.health.clone());
+        let reporter = Reporter::new(hubbub_telemetry::metrics::install()?, self.health.clone());
         let core = wiring::Core {
             node: actors.node.clone(),
             records: self.records.clone(),
@@ -260,8 +260,11 @@ impl Startup<'_> {
         let config = self.config;
         let observer = operators::observe(config, node, &self.cluster.member)?;
         let _ = port_observer.set(observer.clone());
-        let sampler =
-            UsageSampler::new(hubbub_admin::metrics::install()?, config.limits.memory_limit_bytes(), location::embedded_store_dir(config));
+        let sampler = UsageSampler::new(
+            hubbub_telemetry::metrics::install()?,
+            config.limits.memory_limit_bytes(),
+            location::embedded_store_dir(config),
+        );
         features::task::spawn(sampler.clone().run());
         let handler = AdminHandler {
             auth: auth.clone(),

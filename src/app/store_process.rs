@@ -42,7 +42,7 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     // The recorder must be installed before the certificate and the store create their metrics.
-    let metrics = hubbub_admin::metrics::install()?;
+    let metrics = hubbub_telemetry::metrics::install()?;
     let acceptor = match &options.tls {
         Some((chain, key)) => {
             let loaded = Certificates::load_for_store(chain.clone(), key.clone());
@@ -54,8 +54,8 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
         None => bail!("{} is reachable from other machines; pass --tls-cert and --tls-key, or listen on 127.0.0.1", options.listen),
     };
     let health = Health::default();
-    features::task::spawn(hubbub_admin::metrics::upkeep(metrics.clone()));
-    features::task::spawn(hubbub_admin::metrics::measure_runtime_lag());
+    features::task::spawn(hubbub_telemetry::metrics::upkeep(metrics.clone()));
+    features::task::spawn(hubbub_telemetry::metrics::measure_runtime_lag());
     let mut admin_address = None;
     if let Some(address) = options.admin {
         let listener = bind(address, "--admin").await?;

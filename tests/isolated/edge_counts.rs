@@ -13,7 +13,7 @@ const POSTS: u64 = 4;
 
 /// Returns worker 0's counter as of the end of its last iteration.
 fn counter(name: &str) -> u64 {
-    let page = hubbub_admin::metrics::install().unwrap().render();
+    let page = hubbub_telemetry::metrics::install().unwrap().render();
     let line = page.lines().find_map(|line| line.strip_prefix(&format!("{name}{{lot=\"0\"}} ")));
     line.map_or(0, |count| count.parse().unwrap())
 }
@@ -40,7 +40,7 @@ fn a_burst_costs_one_write_to_each_member_and_one_encoding() {
     if crate::ran_in_subprocess() {
         return;
     }
-    hubbub_admin::metrics::install().unwrap();
+    hubbub_telemetry::metrics::install().unwrap();
     let edge = TestEdge::new();
     let mut members: Vec<_> = (1..=MEMBERS).map(|n| edge.member(user(n), &[room(1)])).collect();
     settle(&mut members[0].0);

@@ -198,7 +198,7 @@ impl IdleNode {
     /// Waits until there are `connections` connections, all events are projected, and every session and room is passive.
     fn wait_until_idle(&self, connections: usize) {
         self.runtime.block_on(self.node.flush()).unwrap();
-        let metrics = hubbub_admin::metrics::install().unwrap();
+        let metrics = hubbub_telemetry::metrics::install().unwrap();
         let started = std::time::Instant::now();
         let all_passive = |name: &str| metrics.render().lines().any(|line| line == format!("hubbub_actors_{name}_awake 0"));
         let is_idle = || self.workers.connections() == connections && all_passive("sessions") && all_passive("rooms");
@@ -228,7 +228,7 @@ impl IdleNode {
 
 /// Returns the metric line that counts session activations.
 fn session_activations() -> Option<String> {
-    let metrics = hubbub_admin::metrics::install().unwrap().render();
+    let metrics = hubbub_telemetry::metrics::install().unwrap().render();
     metrics.lines().find(|line| line.starts_with("hubbub_actors_sessions_woken_total")).map(str::to_owned)
 }
 
@@ -274,7 +274,7 @@ fn node_needs_under_half_a_kilobyte_per_idle_user() {
     if crate::ran_in_subprocess() {
         return;
     }
-    hubbub_admin::metrics::install().unwrap();
+    hubbub_telemetry::metrics::install().unwrap();
     loadtest::process::raise_open_files();
     let ((one, after_one), (twenty, after_twenty)) = (measure_node(1), measure_node(20));
     println!("{one} bytes in one room, {twenty} in twenty; {after_one} and {after_twenty} after disconnecting");

@@ -57,7 +57,7 @@ async fn node_without_memory_pressure_accepts_sockets() {
     if crate::ran_in_subprocess() {
         return;
     }
-    let metrics = hubbub_admin::metrics::install().unwrap();
+    let metrics = hubbub_telemetry::metrics::install().unwrap();
     let server = TestServer::new().await;
     assert!(get(&server, "/v1/ws", UPGRADE).await.starts_with("http/1.1 101 "));
     assert!(server.node.health.ready().ok);

@@ -1,6 +1,6 @@
 //! A panic reaches the error reporting service. The logger and its panic hook are process-wide.
 
-use hubbub_config::Log;
+use hubbub_telemetry::logs::Log;
 use hubbub_telemetry::logs::{self, LogContext};
 use schema::ConnectionId;
 

@@ -53,7 +53,7 @@ async fn a_post_in_a_room_of_two_stays_within_its_allocation_limit() {
     if crate::ran_in_subprocess() {
         return;
     }
-    hubbub_admin::metrics::install().unwrap();
+    hubbub_telemetry::metrics::install().unwrap();
     let server =
         TestServer::with(|config| (config.limits.user_events_burst, config.limits.user_events_per_minute) = (10_000, 100_000)).await;
     let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);

@@ -95,16 +95,6 @@ impl Tail {
         }
     }
 
-    /// Waits until the slot is served under this grant.
-    pub(crate) async fn wait_until_open(&self, grant: u64) {
-        loop {
-            let progress = self.progress();
-            if self.is_open(grant) {
-                return;
-            }
-            progress.await;
-        }
-    }
     /// Completes when the slot opens or catches up after this call.
     pub(crate) fn progress(&self) -> Notified<'_> {
         self.progress.notified()

@@ -3,7 +3,7 @@
 //! A snapshot is valid only while this node has learnt of every change that was made elsewhere. One that the session did not handle, or
 //! that may have been lost, invalidates it. An invalid snapshot is returned without its room list, and `load` ignores it.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::sync::atomic::{AtomicU32, AtomicUsize};
@@ -76,8 +76,6 @@ struct Shard {
     notices: HashMap<UserId, Notice>,
     /// When `notices` last overflowed.
     overflowed_at: Option<Instant>,
-    /// The users whose sessions failed to load and have a retry scheduled.
-    retrying: HashSet<UserId>,
 }
 
 struct Notice {
@@ -173,13 +171,6 @@ impl SessionCache {
             shard.overflowed_at = Some(now);
             self.invalidate_updates();
         }
-    }
-    /// Returns false if a retry of the session's load is already scheduled.
-    pub(crate) fn start_retry(&self, user: UserId) -> bool {
-        self.shard(user).retrying.insert(user)
-    }
-    pub(crate) fn finish_retry(&self, user: UserId) {
-        self.shard(user).retrying.remove(&user);
     }
     /// Invalidates all cached memberships and mentions, because notifications may have been lost.
     pub(crate) fn invalidate_updates(&self) {

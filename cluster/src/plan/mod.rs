@@ -15,7 +15,6 @@ use crate::ring::NodeId;
 use crate::state::{State, Status};
 
 pub use outages::{ABSENCE_MS, Outages};
-pub(crate) use voters::VOTERS_MAX;
 pub use voters::{QuorumRisk, quorum_risk, voters, voters_without_absent};
 
 /// The default limit on concurrent slot moves, for each 256 slots of a cluster.

@@ -19,28 +19,11 @@ use crate::history::{Clock, Entry, Recorder};
 pub(super) type Condition = Box<dyn Fn(&Core) -> bool + Send>;
 
 pub(super) enum Command {
-    Submit {
-        room: RoomId,
-        cmid: Cmid,
-        command: RoomCommand,
-        reply: oneshot::Sender<Outcome>,
-    },
-    Page {
-        request: PageRequest,
-        reply: oneshot::Sender<Result<History, ErrorEvent>>,
-    },
-    WaitUntil {
-        condition: Condition,
-        met: oneshot::Sender<()>,
-    },
-    Inspect {
-        inspect: Box<dyn FnOnce(&Core) + Send>,
-    },
-    /// Drops the connection without a close frame, as a network failure does.
-    DropConnection,
-    End {
-        done: oneshot::Sender<Result<(), Error>>,
-    },
+    Submit { room: RoomId, cmid: Cmid, command: RoomCommand, reply: oneshot::Sender<Outcome> },
+    Page { request: PageRequest, reply: oneshot::Sender<Result<History, ErrorEvent>> },
+    WaitUntil { condition: Condition, met: oneshot::Sender<()> },
+    Inspect { inspect: Box<dyn FnOnce(&Core) + Send> },
+    End { done: oneshot::Sender<Result<(), Error>> },
 }
 
 /// Commands are not accepted while this many bytes are unsent.
@@ -243,7 +226,6 @@ impl Driver {
                 self.check_conditions();
             }
             Some(Command::Inspect { inspect }) => inspect(&self.core),
-            Some(Command::DropConnection) => return self.core.is_ready().then_some(Disconnect::Reconnect(None)),
             Some(Command::End { done }) => return Some(Disconnect::Ended(done)),
         }
         None

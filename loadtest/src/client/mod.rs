@@ -211,11 +211,6 @@ impl Client {
         receiver.await.map_err(|_| Error::Ended)
     }
 
-    /// Drops the connection as a network failure would. The client reconnects by itself.
-    pub(crate) async fn drop_connection(&self) -> Result<(), Error> {
-        self.command(Command::DropConnection).await
-    }
-
     /// Closes the connection and the history. Fails if the client had already stopped or its history is incomplete.
     pub async fn end(self) -> Result<(), Error> {
         let (done, receiver) = oneshot::channel();

@@ -13,7 +13,7 @@ use schema::client::{ClientEvent, Delivered, Typing};
 use schema::rest::Receipts;
 use schema::wire::Format;
 
-use super::{Error, Measurement, create_groups, create_users, raw};
+use super::{Error, Measurement, create_groups, create_users};
 use crate::client::{Api, frame};
 use crate::counting::{Clients, UNTRACKED_ID, Wait, now_us};
 use crate::measure::own;
@@ -60,7 +60,7 @@ async fn measure_activity(clients: &mut Clients, users: &[TestUser], node: &Proc
     let start_us = now_us();
     for tick in 0..ticks {
         for member in (0..users.len()).rev().take(reactors).skip(tick as usize).step_by(ticks as usize) {
-            clients.send(member, |out| raw::write_react(out, UNTRACKED_ID, room, head, head, "👋"))?;
+            clients.send(member, |out| crate::counting::hubbub::write_react(out, UNTRACKED_ID, room, head, head, "👋"))?;
         }
         // Each tick serves a different subset of the users, so that every user acts once per round.
         for member in ((tick % TICKS_PER_ROUND) as usize..users.len()).step_by(TICKS_PER_ROUND as usize) {

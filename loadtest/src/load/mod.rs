@@ -10,7 +10,6 @@ mod idle;
 mod message;
 mod posts;
 mod progress;
-pub mod raw;
 mod report;
 mod scenarios;
 mod slow_readers;

@@ -12,6 +12,7 @@ use features::server_api::ApiKeys;
 use futures_util::FutureExt;
 use hubbub_auth::{self as auth, Auth, NewUser, Origin};
 use hubbub_telemetry::logs;
+use hubbub_telemetry::traces::journey;
 use schema::error::RequestError;
 use schema::peer::trace::TraceTarget;
 use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, UserId, client, rest};
@@ -24,7 +25,7 @@ use super::transfer::{Chunk, Transfers, chunk_of};
 use super::{AdminCommand, AdminResponse, Refused, users};
 use crate::cluster::{ClusterHandle, command};
 use crate::import::export;
-use crate::observe::{Observer, journey};
+use crate::observe::Observer;
 use crate::plan::{self, Measurements, StoreUsage, UsageSampler};
 
 const USERS_PAGE_MAX: usize = 1000;

@@ -19,4 +19,3 @@ mod users;
 
 pub use command::{AdminCommand, AdminResponse, Refused};
 pub use handler::{AdminHandler, ExecuteCommand};
-pub use hubbub_telemetry::metrics;

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::observe::{self, ObserverCell};
 
-pub use hubbub_telemetry::VERSION;
+use hubbub_telemetry::{VERSION, metrics};
 
 #[derive(Clone)]
 pub struct Port {
@@ -49,7 +49,7 @@ fn probe(report: Report) -> Response {
 
 async fn metrics(State(port): State<Port>) -> impl IntoResponse {
     port.health.measure();
-    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], super::metrics::page(&port.metrics))
+    ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], metrics::page(&port.metrics))
 }
 
 async fn version() -> impl IntoResponse {
@@ -74,7 +74,7 @@ mod tests {
     use tower::ServiceExt;
 
     fn port() -> Port {
-        Port { health: Health::default(), metrics: super::super::metrics::install().unwrap(), observer: None }
+        Port { health: Health::default(), metrics: metrics::install().unwrap(), observer: None }
     }
 
     async fn get_path(port: &Port, path: &str) -> (StatusCode, String) {
@@ -98,10 +98,10 @@ mod tests {
 
     #[tokio::test]
     async fn cpu_time_is_not_rounded_to_seconds() {
-        let before = super::super::metrics::cpu_seconds();
+        let before = metrics::cpu_seconds();
         let (_, page) = get_path(&port(), "/metrics").await;
         let value = page.lines().find_map(|line| line.strip_prefix("process_cpu_seconds_total ")).unwrap();
-        assert!((before..=super::super::metrics::cpu_seconds()).contains(&value.parse::<f64>().unwrap()), "{value}");
+        assert!((before..=metrics::cpu_seconds()).contains(&value.parse::<f64>().unwrap()), "{value}");
     }
 
     #[tokio::test]

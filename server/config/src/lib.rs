@@ -49,7 +49,7 @@ pub use cql::Cql;
 pub use data::{Backend, Rooms, Store};
 pub use encryption::Encryption;
 pub use files::Files;
-pub use hubbub_telemetry::logs::{Log, LogFormat};
+use hubbub_telemetry::logs::Log;
 pub use load::{Error, FILE_VARIABLE, load};
 pub use notify::{Mail, Push};
 pub use outbound::Outbound;

@@ -9,10 +9,11 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hubbub_auth::{Error, Origin, SignedIn, TICKET_S, is_link_code, refresh_after_s};
+use hubbub_edge::handshake::bearer;
 use schema::rest::{ChangePassword, LogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
-use super::request::{Body, Caller, bearer};
+use super::request::{Body, Caller};
 use super::{Http, Peer, Problem, cookie, invite_accept};
 
 const CLIENT: HeaderName = HeaderName::from_static("hubbub-client");

@@ -11,10 +11,10 @@ use axum::middleware::Next;
 use axum::response::Response;
 use hubbub_config::limits::Limits;
 use hubbub_edge::Users;
+use hubbub_edge::handshake::bearer;
 use schema::routes::{ROUTES, Rate, Route};
 use schema::{ErrorCode, UserId};
 
-use super::request::bearer;
 use super::{Demand, Http, Peer, Problem, WorkLimits};
 
 /// Per minute and burst, for each address. Anybody can download from an open room, so the class's own limit would be too generous.

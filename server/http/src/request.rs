@@ -6,7 +6,7 @@ use axum::http::request::Parts;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hubbub_auth::Identity;
-pub use hubbub_edge::handshake::bearer;
+use hubbub_edge::handshake::bearer;
 use hubbub_telemetry::traces::traceparent;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::peer::trace::Parent;

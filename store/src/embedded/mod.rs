@@ -49,7 +49,6 @@ pub use lock::Lock;
 pub(crate) use open::needs_conversion;
 pub use repair::{Repair, repair};
 pub use restore::restore;
-pub(crate) use restore::restore_with_storage;
 pub use restore::{Restore, RestoreChanges};
 pub use scan::{FileMatches, Matches, scan_words};
 

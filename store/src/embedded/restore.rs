@@ -28,14 +28,10 @@ const BATCH_BYTES: usize = 4 << 20;
 /// Restores a backup into `to`, which must be absent or empty, or hold an unfinished restore. The restored data gets a new installation ID,
 /// so that clients discard their cached state, whose heads may be higher.
 pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<InstallationId, Error> {
-    restore_with_storage(from.as_ref(), to.as_ref(), None)
-}
-
-/// Like [`restore`]. `file_storage` is the identity of the storage that the backup's files were restored into.
-pub(crate) fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) -> Result<InstallationId, Error> {
+    let (from, to) = (from.as_ref(), to.as_ref());
     check_manifest(from)?;
     let installation = InstallationId(Uuid::now_v7());
-    let changes = RestoreChanges { installation, file_storage, omitted: Vec::new(), pauses_outbound: false, erased: Vec::new() };
+    let changes = RestoreChanges { installation, file_storage: None, omitted: Vec::new(), pauses_outbound: false, erased: Vec::new() };
     Restore::begin(to)?.finish(from, &changes)?;
     Ok(installation)
 }

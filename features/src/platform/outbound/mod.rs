@@ -26,10 +26,10 @@ pub(crate) use oauth::AccessToken;
 pub use policy::Policy;
 pub(crate) use refusal::is_code;
 pub use refusal::{Refusal, redact, retry_after, shorten_s3_error};
+pub(crate) use transport::proxy_for;
 use transport::{CONNECT_TIMEOUT, TIMEOUT, build, builder};
 pub use transport::{certificate_advice, http1_builder};
 pub use transport::{describe_proxies, set_extra_roots, unpooled_client};
-pub(crate) use transport::{extra_roots, proxy_for};
 pub(crate) use transport::{installed_roots, with_system_roots};
 
 const REDIRECTS_MAX: usize = 5;

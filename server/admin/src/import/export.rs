@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use hubbub_telemetry::date_time;
 use schema::{EventBody, UserId, rest};
 
-use super::line::{RawLine, date_time};
+use super::line::RawLine;
 
 /// Returns the authors and mentioned users of a page.
 pub(crate) fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {

@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-pub use hubbub_telemetry::date_time;
-
 /// A line as it appears in a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RawLine {
@@ -16,6 +14,8 @@ pub struct RawLine {
 
 #[cfg(test)]
 mod tests {
+    use hubbub_telemetry::date_time;
+
     use features::transfer::read::time;
 
     use super::*;

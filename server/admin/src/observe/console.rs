@@ -7,8 +7,9 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
+use hubbub_telemetry::traces::journey;
 
-use super::{Observer, journey};
+use super::Observer;
 use crate::command::parse_trace_query;
 
 /// Set once the node is serving.

@@ -15,8 +15,6 @@ use parking_lot::Mutex;
 pub use board::Board;
 pub use cluster_view::ClusterView;
 pub use console::{ObserverCell, router};
-pub use hubbub_telemetry::sums;
-pub use hubbub_telemetry::traces::{Collector, export, journey, root, traceparent};
 pub use node_report::Reporter;
 
 use crate::canary;

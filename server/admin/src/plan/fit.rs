@@ -28,6 +28,7 @@ impl Range {
         Self { low: change(self.low), likely: change(self.likely), high: change(self.high) }
     }
     /// Returns the distance to the farther end, as a fraction of the likely value.
+    #[cfg(test)]
     pub(crate) fn relative_margin(self) -> f64 {
         (self.high - self.likely).max(self.likely - self.low) / self.likely.max(f64::MIN_POSITIVE)
     }

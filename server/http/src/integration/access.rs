@@ -8,6 +8,7 @@ use axum::http::request::Parts;
 use features::server_api::KEY_PREFIX;
 use features::tenants::Tenants;
 use hubbub_auth::Delegation;
+use hubbub_edge::handshake::bearer;
 use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::{ApiKeyRecord, Ceiling, Issuer};
 use schema::rest::{ApiScope, AuditActor};
@@ -15,7 +16,7 @@ use schema::{ErrorCode, RoomId, UserId};
 
 use super::ServerApi;
 use crate::moderation::audit;
-use crate::request::{Admin, bearer};
+use crate::request::Admin;
 use crate::{Http, Problem, tenants};
 
 /// Limits one request of an unlimited key to a workspace.

@@ -6,12 +6,13 @@ use features::moderation::SERVER;
 use features::server_api::KEY_PREFIX;
 use features::tenants::Tenants;
 use hubbub_auth::Identity;
+use hubbub_edge::handshake::bearer;
 use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::rest::ApiScope;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
 use crate::integration::ServerKey;
-use crate::request::{Caller, bearer};
+use crate::request::Caller;
 use crate::{Http, Problem};
 
 /// A signed-in user, or the system user for an API key with the `moderation` scope.

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
+use hubbub_edge::handshake::bearer;
 use schema::authz::Action;
 use schema::rest::{
     Alert, CreatePushSubscription, NotifyCapabilities, NotifyExplanation, PushSubscriptionInfo, PushSubscriptions, PushTestResult,
@@ -13,7 +14,7 @@ use serde::Deserialize;
 use store::ephemeral::Budget;
 
 use super::Notifications;
-use crate::request::{Body, Caller, Params, QueryParams, bearer};
+use crate::request::{Body, Caller, Params, QueryParams};
 use crate::service::Service;
 use crate::{Http, Problem};
 
