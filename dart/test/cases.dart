@@ -203,6 +203,16 @@ final _cases = <String, Future<void> Function(Fixture)>{
     expect((await next.events.take(texts.length - 10).toList()).texts, texts.sublist(10));
   },
 
+  'an upload adapts to a size limit that looks like a network failure': (fixture) async {
+    final transport = fixture.transport
+      ..bodyLimit = 300000
+      ..hidesLimit = true;
+    final bytes = List.filled(1500000, 1);
+    final client = fixture.client(transport: transport);
+    final file = await client.upload(fixture.room, Stream.value(bytes), name: 'a.bin', size: bytes.length);
+    expect(file.size, bytes.length);
+  },
+
   'an upload resumes after a broken request, and adapts to the size limit of a proxy': (fixture) async {
     final Fixture(:ben, :room, :transport) = fixture;
     final client = fixture.client(

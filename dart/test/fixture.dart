@@ -101,6 +101,9 @@ final class FaultyTransport implements Transport {
   /// Larger requests get a proxy's error page.
   int? bodyLimit;
 
+  /// Whether that page looks like a network failure, as it does to a script on another origin.
+  bool hidesLimit = false;
+
   @override
   Future<TransportResponse> send(
     String method,
@@ -111,7 +114,11 @@ final class FaultyTransport implements Transport {
   }) async {
     methods.add(method);
     if (url.host == deadHost) throw StateError('the connection was refused');
-    if (body.length > (bodyLimit ?? body.length)) return (status: 413, headers: <String, String>{}, body: <int>[]);
+    if (body.length > (bodyLimit ?? body.length)) {
+      return hidesLimit
+          ? throw StateError('failed to fetch')
+          : (status: 413, headers: <String, String>{}, body: <int>[]);
+    }
     final isCut = method == 'PATCH' && cuts-- > 0;
     final response = await real.send(
       method,

@@ -186,6 +186,23 @@ final stateCases = <String, Future<void> Function(Fixture)>{
     await eventually(() => values.last.messages.texts, texts.sublist(35));
   },
 
+  'a saved timeline that needs several pages catches up over such a network': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    await ben.send(room, 'saved');
+    final cache = await _filled(fixture, [room], 'saved');
+    final texts = List.generate(90, (index) => '$index');
+    await texts.map((text) => ben.send(room, text)).wait;
+    transport.rewrite = (frame) {
+      final isLarge = frame.startsWith('{"messages"') && '"message":'.allMatches(frame).length > 30;
+      return isLarge ? throw StateError('too slow') : frame;
+    };
+    final client = fixture.client(cache: cache, transport: transport);
+    final values = client.timeline(room).record();
+    await eventually(() => [values.last.loading, values.last.messages.last.text], [false, '89']);
+    await until(() => client.loadOlder(room).then((_) => !values.last.hasOlder));
+    expect(values.last.messages.texts, ['saved', ...texts]);
+  },
+
   'the state repairs a lost event, and resumes a room that fell behind': (fixture) async {
     final Fixture(:ben, :room, :transport) = fixture;
     final client = fixture.client(transport: transport);

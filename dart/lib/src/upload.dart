@@ -57,8 +57,14 @@ final class Upload {
     }
 
     var attempts = 0;
+    var stored = 0;
     return _scope.retry(limit: _retriesMax, () async {
-      var stored = attempts++ == 0 ? 0 : storedOf(await _tus('HEAD', '/$id', {}));
+      if (attempts++ > 0) {
+        final found = storedOf(await _tus('HEAD', '/$id', {}));
+        // A proxy's 413 looks like a network failure to a page on another origin, and if the proxy resets the connection.
+        if (found == stored && attempts > 2) _requestBytes = max(_requestBytes ~/ 2, _requestBytesMin);
+        stored = found;
+      }
       while (stored < chunk.length) {
         final end = min(chunk.length, stored + _requestBytes);
         final headers = {'upload-offset': '${start + stored}', 'content-type': 'application/offset+octet-stream'};

@@ -238,10 +238,15 @@ final class TimelineState {
     try {
       final log = MessageLog(await fetch(null));
       bool isShort() => log.length < _firstMin || (shown != null && log.from > shown.seq && log.length < wanted);
-      for (var emptyPages = 0; log.hasOlder && isShort() && emptyPages < _emptyPagesMax;) {
-        final length = log.length;
-        log.addOlder(await fetch(log.from));
-        if (log.length == length) emptyPages++;
+      try {
+        for (var emptyPages = 0; log.hasOlder && isShort() && emptyPages < _emptyPagesMax;) {
+          final length = log.length;
+          log.addOlder(await fetch(log.from));
+          if (log.length == length) emptyPages++;
+        }
+      } on HubbubException {
+        // The pages that did arrive are kept, because no connection may ever carry all of them.
+        if (!socket.scope.hasEnded) rethrow;
       }
       // The timeline was cleared meanwhile.
       if (_recent != recent) return;
