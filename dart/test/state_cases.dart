@@ -230,6 +230,7 @@ final stateCases = <String, Future<void> Function(Fixture)>{
     await client.user;
     await client.signOut();
     await eventually(() => [signedOut.values.length, values.last.messages.length], [0, 0]);
+    expect([values.last.loading, values.last.error?.code], [false, 'closed']);
 
     final revoked = await _filled(fixture, [room], 'private');
     await failureOf(
@@ -248,6 +249,23 @@ final stateCases = <String, Future<void> Function(Fixture)>{
     await ben.user;
     await ben.close();
     expect(inherited.holds('private'), false);
+  },
+
+  'a message that was written after opening offline is not sent by another user': (fixture) async {
+    final Fixture(:ada, :room, :transport) = fixture;
+    await ada.send(room, 'saved');
+    final cache = await _filled(fixture, [room], 'saved');
+    final outbox = MemoryStore();
+    final offline = fixture.client(cache: cache, outbox: outbox, transport: transport..deadHost = fixture.url.host);
+    await offline.rooms.first;
+    offline.send(room, 'from Ada').ignore();
+    await offline.close();
+
+    final copy = MemoryStore(outbox.value);
+    final ben = fixture.client(credentials: Credentials.password(fixture.benName, password), outbox: copy);
+    expect(await failureOf((await ben.pending()).single.seq), 'user_changed');
+    await fixture.client(outbox: outbox).send(room, 'later');
+    expect((await ada.history(room)).messages.texts, ['saved', 'from Ada', 'later']);
   },
 
   'erasure clears the cache of the erased user, and their messages and name from that of others': (fixture) async {

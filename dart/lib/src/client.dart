@@ -81,8 +81,8 @@ class HubbubClient {
 
   /// The user's conversations, with previews and unread counts.
   ///
-  /// Each of any number of listeners gets the current value first. The stream ends after [close]. If the client stops
-  /// by itself, the last value is empty and has the error.
+  /// Each of any number of listeners gets the current value first. The stream ends after [close]. After [signOut], or
+  /// if the client stops by itself, the last value is empty and has an error.
   Stream<RoomList> get rooms {
     _requireUser();
     return _session.chat.list.values.stream;
@@ -366,7 +366,7 @@ class HubbubClient {
     await (_closing ??= _close(erases: true));
     // These repeat what failed or was skipped while the client closed, and report a failure.
     await _session.outbox.discard();
-    await _session.chat.erase();
+    await _session.chat.erase(clientClosed);
   }
 
   /// Disconnects permanently, and waits for the stores. Unfinished calls fail with `closed`. The login stays valid.
@@ -384,7 +384,7 @@ class HubbubClient {
     _scope.end(failure ?? clientClosed);
     _connection.close();
     await _session.outbox.close(failure ?? clientClosed);
-    if (erases) await _session.chat.erase(failure).onError<HubbubException>((_, _) {});
+    if (erases) await _session.chat.erase(failure ?? clientClosed).onError<HubbubException>((_, _) {});
     await _session.chat.close();
     await _authenticator.settled;
     _ownTransport?.close();

@@ -51,13 +51,16 @@ final class _Send {
 }
 
 final class Outbox {
-  Outbox(this._store, this._scope, this._headOf, this._onRetry, this._onQueued) {
+  Outbox(this._store, this._scope, this._headOf, this._lastUser, this._onRetry, this._onQueued) {
     background(_saved = _loaded);
   }
 
   final ValueStore? _store;
   final Scope _scope;
   final int? Function(String room) _headOf;
+
+  /// Before the first connection, the user whose cache the application shows. Sends are stored as theirs.
+  final String? Function() _lastUser;
   final void Function(HubbubException) _onRetry;
   final void Function(PendingSend, {required bool isStored}) _onQueued;
   final _sends = <_Send>[];
@@ -237,9 +240,12 @@ final class Outbox {
 
   Future<void> _write() {
     _isDirty = false;
+    final sends = [
+      for (final send in _sends) {'user': ?_lastUser(), ...send.toJson()},
+    ];
     return callback(
       'storing the outbox',
-      () async => _store?.write(_sends.isEmpty ? null : jsonEncode({'sends': _sends})),
+      () async => _store?.write(sends.isEmpty ? null : jsonEncode({'sends': sends})),
     );
   }
 }

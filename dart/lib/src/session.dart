@@ -35,8 +35,9 @@ final class Session {
     this.tokenProvider,
   }) {
     delivery = Delivery(saved, _reset);
-    chat = ChatState(Sources(delivery, _pages, get), activity, cache, retrying);
-    outbox = Outbox(store, _scope, _headForSend, retrying, chat.timelines.unconfirmed.add);
+    final sources = Sources(delivery, _pages, get);
+    chat = ChatState(sources, activity, cache, retrying);
+    outbox = Outbox(store, _scope, _headForSend, () => sources.user, retrying, chat.timelines.unconfirmed.add);
     subscriptions = Subscriptions(
       delivery,
       _report,

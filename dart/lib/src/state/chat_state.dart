@@ -91,7 +91,7 @@ final class ChatState {
   Future<void> flush() => _cache.flush().onError<HubbubException>((_, _) {});
 
   /// Empties the state and the cache. Later values have [failure] as their error.
-  Future<void> erase([HubbubException? failure]) async {
+  Future<void> erase(HubbubException failure) async {
     await _started;
     _sources.failure ??= failure;
     timelines.unconfirmed.clear();

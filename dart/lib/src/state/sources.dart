@@ -25,7 +25,7 @@ final class Sources {
   /// Whether the server has listed the user's rooms since the client started.
   bool knowsRooms = false;
 
-  /// Why the client has stopped by itself.
+  /// Why the state was erased: a sign-out, or the error with which the client has stopped.
   HubbubException? failure;
 
   bool hasLost(String room) => knowsRooms && !_delivery.isMember(room);
