@@ -79,25 +79,22 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
 
 /// Opens the store. Recovery after a crash may be slow, so it runs off the async worker threads.
 pub async fn open(config: &Config) -> anyhow::Result<Opened> {
-    open_backend(config, SLOTS, None).await
+    open_backend(config, None).await
 }
 
-/// `cluster_slots` is the slot count of new data for a node with `cluster.listen`.
-async fn open_backend(config: &Config, cluster_slots: u16, health: Option<&Health>) -> anyhow::Result<Opened> {
-    // Every slot costs time at start-up, which a single node would pay for nothing.
-    let new_slots = if config.cluster.listen.is_empty() { SLOTS } else { cluster_slots };
+async fn open_backend(config: &Config, health: Option<&Health>) -> anyhow::Result<Opened> {
     make_private(&config.node.data_dir)?;
     match config.store.backend {
         Backend::Embedded => embedded(config).await,
-        Backend::Remote => remote(config, new_slots).await,
-        Backend::Cql => cql(config, new_slots, health).await,
+        Backend::Remote => remote(config).await,
+        Backend::Cql => cql(config, health).await,
     }
 }
 
 /// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs, and its disk is watched.
 pub(crate) async fn open_serving(config: &Config, health: &Health) -> anyhow::Result<Opened> {
     if config.store.backend != Backend::Embedded {
-        return open_backend(config, config.cluster.slots, Some(health)).await;
+        return open_backend(config, Some(health)).await;
     }
     make_private(&config.node.data_dir)?;
     let store = open_own_embedded(config).await?;
@@ -206,19 +203,19 @@ pub(crate) fn lock_data_dir(data_dir: &Path) -> anyhow::Result<Lock> {
     Ok(Lock::take(data_dir)?)
 }
 
-async fn remote(config: &Config, new_slots: u16) -> anyhow::Result<Opened> {
+async fn remote(config: &Config) -> anyhow::Result<Opened> {
     let lock = lock_data_dir(&config.node.data_dir)?;
     let store = Arc::new(open_remote(&config.store).await?);
     store.expect_store(binding::admit(store.clone(), config).await?.id);
     tracing::warn!(address = %config.store.address, "the store process is a single point of failure: no node accepts posts while it is down");
     let no_backup: Backup = Arc::new(|_| Box::pin(async { Err(store::Error::Unusable(BACKUP_OF_STORE_PROCESS.into())) }));
     let keys = unlock(&*store, config).await?;
-    let data = installation(&*store, config, new_slots).await?;
+    let data = installation(&*store, config, config.cluster.slots).await?;
     Ok(shared(store, data, Remote::check, no_backup, lock).with_keys(keys))
 }
 
 /// `health` is given only for a node that will serve. Offline commands must also work on a database that such a node refuses.
-async fn cql(config: &Config, new_slots: u16, health: Option<&Health>) -> anyhow::Result<Opened> {
+async fn cql(config: &Config, health: Option<&Health>) -> anyhow::Result<Opened> {
     let lock = lock_data_dir(&config.node.data_dir)?;
     let store = Arc::new(Cql::open(&config.cql.settings(config.store.call_ms)).await?);
     if let Some(health) = health {
@@ -228,7 +225,7 @@ async fn cql(config: &Config, new_slots: u16, health: Option<&Health>) -> anyhow
     binding::admit(store.clone(), config).await?;
     store.findings().iter().for_each(|finding| tracing::warn!("{finding}"));
     let keys = unlock(&*store, config).await?;
-    let data = installation(&*store, config, new_slots).await?;
+    let data = installation(&*store, config, config.cluster.slots).await?;
     let source = store.clone();
     let slots = data.slots;
     let backup: Backup = Arc::new(move |to| {

@@ -44,7 +44,7 @@ pub struct Cluster {
     /// Slots of a new cluster, fixed for the life of the data: a power of two up to 16,384.
     ///
     /// 256 suit up to about 32 nodes. More slots divide more evenly among the nodes, but batch less and take longer to start and fail over
-    /// on a database. Existing data keeps its count, and a node without a shared store and `cluster.listen` creates 256.
+    /// on a database. Existing data keeps its count, and an embedded store gets 256.
     pub slots: u16,
     /// HTTPS URL of the `scale` subresource of the nodes' Kubernetes StatefulSet. The Helm chart sets it.
     ///
