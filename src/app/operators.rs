@@ -7,14 +7,14 @@ use ::cluster::Member;
 use actors::Node;
 use anyhow::Context;
 use hubbub_admin::ExecuteCommand;
-use hubbub_admin::observe::Observer;
+use hubbub_admin::observe::{Observer, ObserverCell};
 use hubbub_config::Config;
 use hubbub_telemetry::health::Health;
 
 use super::address::bind;
 
 /// The port opens first, so that operators can see why a node is not ready. `observer` is set once the node is serving.
-pub(crate) async fn open_port(config: &Config, health: &Health, observer: &observe::ObserverCell) -> anyhow::Result<SocketAddr> {
+pub(crate) async fn open_port(config: &Config, health: &Health, observer: &ObserverCell) -> anyhow::Result<SocketAddr> {
     let metrics = hubbub_telemetry::metrics::install()?;
     features::task::spawn(hubbub_telemetry::metrics::upkeep(metrics.clone()));
     features::task::spawn(hubbub_telemetry::metrics::measure_runtime_lag());
