@@ -17,10 +17,13 @@ export function eraseRemoved(log: RoomLog, events: readonly Event[]): RoomLog {
   return eraseMessages(erasedUsers.size > 0 ? eraseReactions(log, erasedUsers) : log, events);
 }
 
+/** The server erases only such reactions, and the state hash covers the others. */
+const isTextReaction = ({ body }: Event): boolean =>
+  typeof body !== 'string' && 'react' in body && /\p{Alphabetic}|\p{N}.*\p{N}/u.test(body.react.emoji);
+
 /** The removal of a text reaction is erased too, and so names no reaction. An erased user loses them all. */
 function eraseReactions(log: RoomLog, users: ReadonlySet<UserId>): RoomLog {
-  const erase = (event: Event): Event =>
-    users.has(event.user) && typeof event.body !== 'string' && 'react' in event.body ? { ...event, body: 'erased' } : event;
+  const erase = (event: Event): Event => (users.has(event.user) && isTextReaction(event) ? { ...event, body: 'erased' } : event);
   const marks = new Map(log.marks);
   for (const [target, known] of marks) {
     const reactions = new Map(known.reactions);

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { SYSTEM_USER } from '../src/events';
 import { eraseRemoved } from '../src/expiry';
+import { foldOf } from '../src/fold';
 import { apply, EMPTY_LOG, marksOf, type RoomLog } from '../src/log';
 import { standing } from '../src/marks';
 import type { Event } from '../src/types';
@@ -67,4 +68,14 @@ test("an erased removal drops the reactions of an erased user, and nobody else's
   const log = after('65726173-6564-8000-8000-000000000000');
   expect(standing(marksOf(log, 2))).toEqual([{ emoji: '👍', users: ['bob'] }]);
   expect(log.spans[0]!.events.slice(2).map(({ body }) => body)).toEqual(['erased', other.body, 'erased']);
+});
+
+test("an erased user's emoji reactions fold as they do on the server, which erases only those with text", () => {
+  const react = (seq: number, emoji: string, on: boolean): Event => ({ ...events[2]!, seq, body: { react: { target: 2, emoji, on } } });
+  const removal: Event = { ...events[2]!, seq: 6, cmid: '65726173-6564-8000-8000-000000000000', body: 'erased' };
+  const received = [react(3, '👍', true), react(4, ':party:', true), react(5, '👍', false), removal];
+  const log = [...events.slice(0, 2), ...received].reduce((known, event) => eraseRemoved(apply(known, event), [event]), EMPTY_LOG);
+  const stored = received.map((event): Event => (event.seq === 4 ? { ...event, body: 'erased' } : event));
+  expect(foldOf(removal.room, log.spans[0]!.events.slice(2))).toEqual(foldOf(removal.room, stored));
+  expect(log.spans[0]!.events.slice(2)).toEqual(stored);
 });
