@@ -16,7 +16,7 @@ mod cql {
     fn failover_on_the_database() {
         let address = std::env::var("HUBBUB_CQL").expect("HUBBUB_CQL names a database, such as 127.0.0.1:9042");
         let config = CqlConfig::new(address.split(',').map(str::to_owned).collect(), format!("features_{}", std::process::id()));
-        let (config, runtime) = (CqlConfig { within: Duration::from_secs(60), ..config }, tokio::runtime::Runtime::new().unwrap());
+        let (config, runtime) = (CqlConfig { timeout: Duration::from_secs(60), ..config }, tokio::runtime::Runtime::new().unwrap());
         runtime.block_on(store::cql::migrate(&config, 1)).unwrap();
         crate::failover::run(|| crate::fixture::store(Arc::new(runtime.block_on(Cql::open(&config)).unwrap())));
     }

@@ -64,7 +64,7 @@ async fn upgrade_under_load(rollout: &Rollout, procedure: Procedure, history: &P
         // The harness would mistake the restart of a monitored node for a crash.
         nodes: Vec::new(),
         group: Some(rollout.cluster.clone()),
-        hiring: WorkerOptions { workers: 1, kind: WorkerKind::Thread, guests: None },
+        workers: WorkerOptions { workers: 1, kind: WorkerKind::Thread, remote: None },
         history: Some(history.to_owned()),
         converge: Duration::from_secs(60),
         ..Options::new("upgrade", addresses[0])
@@ -72,7 +72,7 @@ async fn upgrade_under_load(rollout: &Rollout, procedure: Procedure, history: &P
     let scenario = Scenario::read(include_str!("load.toml")).unwrap();
     let load_started = Notify::new();
     let on_progress = |progress| {
-        if matches!(progress, RunEvent::Begun { .. }) {
+        if matches!(progress, RunEvent::Started { .. }) {
             load_started.notify_one();
         }
     };
@@ -88,7 +88,7 @@ async fn upgrade_under_load(rollout: &Rollout, procedure: Procedure, history: &P
     let (report, ()) = tokio::try_join!(run::run(&scenario, &options, &on_progress), upgrade)?;
 
     let counts = &report.integrity;
-    ensure!(report.verdict == Verdict::Green && counts.acked == counts.asked && counts.unknown == 0, "{counts:#?}");
+    ensure!(report.verdict == Verdict::Green && counts.acked == counts.submitted && counts.unknown == 0, "{counts:#?}");
     let verdict = loadtest::check::check(&loadtest::history::Run::read(history)?, loadtest::check::Tolerances::for_cluster());
     ensure!(verdict.is_clean(), "{verdict}");
     println!("{} requests acknowledged, {} deliveries; {verdict}", counts.acked, counts.delivered);

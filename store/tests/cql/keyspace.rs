@@ -19,7 +19,7 @@ pub static KEYSPACE: LazyLock<CqlConfig> = LazyLock::new(|| {
     let points: Vec<String> = points.split(',').map(str::to_owned).collect();
     let replication = points.len() as u16;
     // A busy machine must not fail the tests.
-    let config = CqlConfig { within: Duration::from_secs(60), ..CqlConfig::new(points, format!("test_{}", std::process::id())) };
+    let config = CqlConfig { timeout: Duration::from_secs(60), ..CqlConfig::new(points, format!("test_{}", std::process::id())) };
     RUNTIME.block_on(migrate(&config, replication)).expect("the schema is created");
     RUNTIME.block_on(async { Cql::open(&config).await?.refuse_base_level().await }).expect("page markers are enabled");
     config

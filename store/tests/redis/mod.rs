@@ -49,7 +49,7 @@ store::ephemeral_conformance!(redis_with_fallback, RealRedis(LazyLock::new(|| Ar
 #[tokio::test]
 async fn installations_do_not_share_keys() {
     let (one, two) = (redis(), redis());
-    one.leave([1; 32], Bytes::new(), Duration::from_secs(60)).await.unwrap();
+    one.put_single_use([1; 32], Bytes::new(), Duration::from_secs(60)).await.unwrap();
     assert_eq!(two.take([1; 32]).await, Ok(Taken::Unknown));
-    assert_eq!(one.take([1; 32]).await, Ok(Taken::Yours(Bytes::new())));
+    assert_eq!(one.take([1; 32]).await, Ok(Taken::Consumed(Bytes::new())));
 }
