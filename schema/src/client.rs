@@ -106,7 +106,7 @@ impl RoomCommand {
 }
 
 macro_rules! ordered {
-    ($($(#[$doc:meta])* $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* $(,)? } => $act:expr;)*) => {
+    ($($(#[$doc:meta])* $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* $(,)? } => $command:expr;)*) => {
         $(
             $(#[$doc])*
             #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,7 +125,7 @@ macro_rules! ordered {
             impl $name {
                 pub fn into_parts(self) -> (RequestHeader, RoomCommand) {
                     let Self { id, room, cmid, after, prev, $($field),* } = self;
-                    (RequestHeader { id, room, cmid, after, prev }, $act)
+                    (RequestHeader { id, room, cmid, after, prev }, $command)
                 }
             }
         )*

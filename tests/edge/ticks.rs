@@ -23,7 +23,7 @@ fn large_room(limits: Limits) -> (TestEdge, Vec<(Client, ConnectionId)>) {
     (edge, members)
 }
 
-/// The `Part` keeps the worker from merging the batch with the next one.
+/// The `Leave` keeps the worker from merging the batch with the next one.
 fn separate_batch(seq: u64, connection: ConnectionId) -> [WorkerCommand; 2] {
     let batch = WorkerCommand::Batch { room: room(1), events: vec![message(room(1), seq, "text")], removed: None };
     [batch, WorkerCommand::Leave { connection, room: room(2) }]
@@ -162,7 +162,7 @@ fn reactions_that_viewers_get_as_totals_do_not_make_responses_wait_for_a_fan_out
 fn later_slices_of_a_fan_out_also_get_the_events_that_arrived_meanwhile() {
     let (edge, mut members) = large_room(Limits { slice_members: 4, ..Limits::default() });
     let [first, last] = [0, 39].map(|n| members[n].1);
-    // The `Part` waits for the fan-out, so the marker separates its writes from those of the next tick.
+    // The `Leave` waits for the fan-out, so the marker separates its writes from those of the next tick.
     let after_fan_out = [WorkerCommand::Leave { connection: first, room: room(1) }, marker(last)];
     let batches = (1..=3).flat_map(|seq| separate_batch(seq, first));
     edge.queues[0].push_all(batches.chain(after_fan_out).chain(separate_batch(4, first)));

@@ -99,7 +99,7 @@ async fn run_load(case: &Case, scenario: &Scenario, cluster: &Arc<LocalCluster>,
     let options = Options {
         addresses,
         nodes: cluster.nodes(),
-        group: Some(cluster.clone()),
+        local_cluster: Some(cluster.clone()),
         workers: WorkerOptions { workers: 1, kind: WorkerKind::Thread, remote: None },
         history: Some(folder.join("history")),
         converge: Duration::from_secs(60),

@@ -144,7 +144,7 @@ impl TestEdge {
         rooms.sort_unstable();
         Some(rooms)
     }
-    /// Returns the worker's next event, skipping `Left` and viewer counts.
+    /// Returns the worker's next event, skipping `Unsubscribed` and viewer counts.
     pub fn next_worker_event(&self) -> WorkerEvent {
         loop {
             let event = self.events.recv_timeout(TIMEOUT).expect("the worker emits an event");

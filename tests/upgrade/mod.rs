@@ -63,7 +63,7 @@ async fn upgrade_under_load(rollout: &Rollout, procedure: Procedure, history: &P
         addresses: addresses.clone(),
         // The harness would mistake the restart of a monitored node for a crash.
         nodes: Vec::new(),
-        group: Some(rollout.cluster.clone()),
+        local_cluster: Some(rollout.cluster.clone()),
         workers: WorkerOptions { workers: 1, kind: WorkerKind::Thread, remote: None },
         history: Some(history.to_owned()),
         converge: Duration::from_secs(60),

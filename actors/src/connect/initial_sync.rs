@@ -79,14 +79,14 @@ pub(crate) async fn attach_at_session_owner(
     ctx: &Arc<Connector>,
     user: UserId,
     attachment: Attachment,
-    again: bool,
+    is_reattach: bool,
 ) -> Result<Vec<SessionRoom>, ErrorCode> {
     ctx.sessions.init_ownership();
     // Local connections were attached at `hello`, and must not be attached again if they have closed since.
     if ctx.env.peers.remote_connection(attachment.connection).is_some() {
         ctx.presence.attach(user, attachment);
     }
-    user_rooms(ctx, user, attachment, again).await
+    user_rooms(ctx, user, attachment, is_reattach).await
 }
 
 async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch: &Fetch) -> Result<InitialSync, RequestError> {
@@ -267,7 +267,7 @@ async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> R
     }
 }
 
-/// Registers a local connection with the user's session owner and returns the user's rooms. `again` has the session repeat its recent
+/// Registers a local connection with the user's session owner and returns the user's rooms. `is_reattach` has the session repeat its recent
 /// mentions to the connection.
 ///
 /// Fails with `unavailable` if the session owner does not respond or cannot serve the session.
@@ -275,9 +275,9 @@ pub(crate) async fn try_attach(
     ctx: &Arc<Connector>,
     user: UserId,
     attachment: Attachment,
-    again: bool,
+    is_reattach: bool,
 ) -> Result<Vec<SessionRoom>, ErrorCode> {
-    request_attachment(ctx, user, attachment, again).await.unwrap_or_else(|| {
+    request_attachment(ctx, user, attachment, is_reattach).await.unwrap_or_else(|| {
         schedule_late_detach(ctx, user, attachment.connection);
         Err(ErrorCode::Unavailable)
     })
@@ -327,11 +327,11 @@ fn schedule_late_detach(ctx: &Arc<Connector>, user: UserId, connection: Connecti
 /// The connection is already attached, so a session that activates concurrently sends it any changes.
 ///
 /// Fails with `unavailable` if another node may own the session by now.
-async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
+async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, is_reattach: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
     // Without the store, confirmations queue up behind one another's timeouts.
     tokio::time::timeout(ATTACH_TIMEOUT, ctx.sessions.confirm_ownership(user)).await.map_err(|_| ErrorCode::Unavailable)??;
     ctx.sessions.ownership.wait_for_handover(ctx.env.router.session_slot(user)).await;
-    if let Some(response) = attach_if_active(ctx, user, attachment, again) {
+    if let Some(response) = attach_if_active(ctx, user, attachment, is_reattach) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
     let _reading = ctx.sessions.start_reading(user);
@@ -339,7 +339,7 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     let generation = ctx.sessions.snapshots.generation_for(user);
     let snapshot = ctx.sessions.cached_snapshot(user);
     let loaded = load(&ctx.sessions, user, snapshot).await.map_err(code_of)?;
-    if let Some(response) = attach_if_active(ctx, user, attachment, again) {
+    if let Some(response) = attach_if_active(ctx, user, attachment, is_reattach) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
     let chosen = loaded.user_state.chosen_status;
@@ -352,7 +352,7 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     ctx.sessions.cache_while_connected(user, grant, generation, &core.snapshot());
     // A session that activated concurrently overrides the presence and the snapshot that were just set. If the connection has
     // closed, a membership change may have passed without activating one.
-    if attach_if_active(ctx, user, attachment, again).is_some() || !ctx.presence.has(user, attachment.connection) {
+    if attach_if_active(ctx, user, attachment, is_reattach).is_some() || !ctx.presence.has(user, attachment.connection) {
         ctx.presence.take_snapshot(user);
     }
     Ok(rooms)

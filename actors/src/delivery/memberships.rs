@@ -24,8 +24,8 @@ impl Delivery {
         self.subscribers.start_fetch((user, self.env.router.session_slot(user)), connection, scope)
     }
 
-    /// Handles a session's `Enter` for local connections. The call must be made in the order of the session's messages, but the returned
-    /// future may run at any time.
+    /// Handles a session's `SubscribeConnections` for local connections. The call must be made in the order of the session's
+    /// messages, but the returned future may run at any time.
     pub(crate) fn enter_room(
         self: &Arc<Self>,
         user: UserId,
@@ -44,7 +44,8 @@ impl Delivery {
         }
     }
 
-    /// Handles a session's `Exit` for local connections. It ends no subscription, because it could overtake the room's last events.
+    /// Handles a session's `UnsubscribeConnections` for local connections. It ends no subscription, because it could overtake the
+    /// room's last events.
     pub(crate) fn exit_room(self: &Arc<Self>, user: UserId, room: RoomId, connections: Vec<ConnectionId>) {
         self.update_online_counts(self.presence.remove_room(&self.subscribers, user, room));
         connections.iter().for_each(|connection| _ = self.subscribers.outdate_room_list(*connection));

@@ -131,14 +131,14 @@ impl Delivery {
     }
 
     async fn stored_receipts(&self, room: RoomId) -> Result<Vec<ReadMark>, store::Error> {
-        let mut marks: Vec<ReadMark> = Vec::new();
+        let mut markers: Vec<ReadMark> = Vec::new();
         loop {
-            let page = stored_receipts::list(&*self.env.records, room, marks.last().map(|mark| mark.user), MEMBERS_PAGE).await?;
+            let page = stored_receipts::list(&*self.env.records, room, markers.last().map(|marker| marker.user), MEMBERS_PAGE).await?;
             let is_last = page.len() < MEMBERS_PAGE;
-            let mark = |ReceiptEntry { user, seq, delivered }| ReadMark { user, seq, delivered, ordinal: 0, unread_from: None };
-            marks.extend(page.into_iter().map(mark));
+            let marker = |ReceiptEntry { user, seq, delivered }| ReadMark { user, seq, delivered, ordinal: 0, unread_from: None };
+            markers.extend(page.into_iter().map(marker));
             if is_last {
-                return Ok(marks);
+                return Ok(markers);
             }
         }
     }

@@ -54,14 +54,14 @@ impl RoutedReceipts {
             }
             (None, Some(Some(messages))) => {
                 let is_concerned = |receipt: &&ReceiptAdvance| messages.iter().any(|message| receipt.covers(message) != (false, false));
-                let marks: Vec<ReadMark> = self.receipts.iter().filter(is_concerned).map(ReceiptAdvance::mark).collect();
-                marks.chunks(MARKERS_PER_FRAME).map(|marks| read_frame(self.room, marks.to_vec())).collect()
+                let markers: Vec<ReadMark> = self.receipts.iter().filter(is_concerned).map(ReceiptAdvance::mark).collect();
+                markers.chunks(MARKERS_PER_FRAME).map(|markers| read_frame(self.room, markers.to_vec())).collect()
             }
             _ => Vec::new(),
         }
     }
 }
 
-fn read_frame(room: RoomId, marks: Vec<ReadMark>) -> EncodedEvent {
-    EncodedEvent::new(ServerEvent::Read(Read { room, marks }))
+fn read_frame(room: RoomId, markers: Vec<ReadMark>) -> EncodedEvent {
+    EncodedEvent::new(ServerEvent::Read(Read { room, marks: markers }))
 }

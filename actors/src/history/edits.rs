@@ -72,8 +72,13 @@ impl Reader {
         matches!(event.body, EventBody::Edit { .. }) && removes_text(event, self.keeps_edit_history())
     }
 
-    /// Copies a page's contiguous `events` without edited-out text. `marks` are the page's annotations, and `tail` was read before them.
-    pub(super) async fn current_versions(&self, events: &[Arc<Event>], marks: &[Event], tail: &[Arc<Event>]) -> Result<Vec<Event>, Error> {
+    /// Copies a page's contiguous `events` without edited-out text. `annotations` are the page's, and `tail` was read before them.
+    pub(super) async fn current_versions(
+        &self,
+        events: &[Arc<Event>],
+        annotations: &[Event],
+        tail: &[Arc<Event>],
+    ) -> Result<Vec<Event>, Error> {
         let Some(first) = events.first() else { return Ok(Vec::new()) };
         // The marks do not cover the messages below the page, whose edits can lie within it.
         let below: BTreeSet<u64> = events.iter().filter_map(|event| event.body.edited()).filter(|target| *target < first.seq).collect();
@@ -81,7 +86,7 @@ impl Reader {
         let rows = if ranges.is_empty() { Vec::new() } else { self.env.records.scan_all(ranges).await? };
         let stored = rows.iter().flatten().map(decode).collect::<Result<Vec<Annotation>, Error>>()?;
 
-        let known = events.iter().chain(tail).map(|event| &**event).chain(marks);
+        let known = events.iter().chain(tail).map(|event| &**event).chain(annotations);
         let edits = LatestEdits::among(known.chain(stored.iter().map(|row| &row.0)));
         Ok(events.iter().map(|event| edits.supersede(event).unwrap_or_else(|| Event::clone(event))).collect())
     }

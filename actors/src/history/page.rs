@@ -121,7 +121,7 @@ impl Reader {
             let floor = if has_erased { self.floor(room).await? } else { RoomFloor::default() };
             page.marks = self.annotations(room, page.from.max(floor.through + 1), page.to, &tail).await?;
             page.marks.extend(self.floor_deletions(floor, page.from, page.to).await?);
-            page.marks.sort_by_key(|mark| mark.seq);
+            page.marks.sort_by_key(|annotation| annotation.seq);
             page.events = match is_current_only {
                 true => Box::pin(self.current_versions(events, &page.marks, &tail)).await?,
                 false => events.iter().map(|event| (**event).clone()).collect(),

@@ -9,7 +9,7 @@ use store::{Range, RecordsExt};
 
 use super::{LatestEdits, Reader};
 
-/// Pinned messages and their annotations (`marks`). Apply both, as with a page.
+/// Pinned messages and their annotations. Apply both, as with a page.
 #[derive(Debug, Default)]
 pub struct Pinned {
     pub events: Vec<Event>,

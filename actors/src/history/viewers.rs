@@ -85,8 +85,8 @@ impl Reader {
     pub(crate) async fn finished_message(&self, room: RoomId, seq: u64) -> Result<Option<ViewerEntry>, Error> {
         let tail = self.tail_outline(room).await?;
         let events: Vec<Event> = self.events(room, seq, seq).await?.iter().map(|event| Event::clone(event)).collect();
-        let marks = self.without_reactions().all_annotations(room, seq, seq, &tail).await?;
-        Ok(finish(events, &marks).pop())
+        let annotations = self.without_reactions().all_annotations(room, seq, seq, &tail).await?;
+        Ok(finish(events, &annotations).pop())
     }
 
     /// The names of the authors of the messages among `events`.
@@ -108,16 +108,16 @@ impl Reader {
     }
 }
 
-/// The undeleted messages among `events`, with their latest edits. `marks` are their annotations, in seq order.
-pub(crate) fn finish(events: Vec<Event>, marks: &[Event]) -> Vec<ViewerEntry> {
+/// The undeleted messages among `events`, with their latest edits. `annotations` must be in seq order.
+pub(crate) fn finish(events: Vec<Event>, annotations: &[Event]) -> Vec<ViewerEntry> {
     let finish_one = |event: Event| {
         let seq = event.seq;
         let mut entry = ViewerEntry { event, edited_at: None };
-        for mark in marks.iter().filter(|mark| mark.body.target() == Some(seq)) {
-            if matches!(mark.body, EventBody::Delete { .. }) {
+        for annotation in annotations.iter().filter(|annotation| annotation.body.target() == Some(seq)) {
+            if matches!(annotation.body, EventBody::Delete { .. }) {
                 return None;
             }
-            apply_edit(&mut entry, mark);
+            apply_edit(&mut entry, annotation);
         }
         Some(entry)
     };

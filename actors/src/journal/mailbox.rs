@@ -37,7 +37,7 @@ pub enum SlotMessage {
     Projected(u64),
     /// Starts the next activation, unless a table change has already replaced `activation`.
     Restart { activation: u16 },
-    /// From `remote::apply_table`: the table may have a new owner or grant for the slot. `before` is the previous owner.
+    /// From `remote::apply_table`: the table may have a new owner or grant for the slot.
     PlacementChanged { previous_owner: NodeId },
     /// Responds once the slot is served, or with the reason why it cannot be. Responds `Ok` at once if another node owns the slot, and
     /// drops the sender if the slot moves away meanwhile.

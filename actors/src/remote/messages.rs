@@ -100,8 +100,12 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             if ctx.env.router.session_owner(user) != Some(from) => {}
         // A client never lowers its marker, so one that it has seen must survive a crash of the session's owner.
         PeerMessage::Send { connection, event: ServerEvent::Read(read) } => {
-            for mark in read.marks.iter().filter(|mark| mark.ordinal > 0) {
-                ctx.env.peers.record_marker(mark.user, read.room, ReadMarker { seq: mark.seq, ordinal: mark.ordinal, delivered: mark.seq });
+            for marker in read.marks.iter().filter(|marker| marker.ordinal > 0) {
+                ctx.env.peers.record_marker(
+                    marker.user,
+                    read.room,
+                    ReadMarker { seq: marker.seq, ordinal: marker.ordinal, delivered: marker.seq },
+                );
             }
             subscribers.send(connection, ServerEvent::Read(read));
         }

@@ -7,7 +7,7 @@ use schema::peer::PeerMessage;
 
 use super::Peers;
 
-/// An upper bound of the encoded size of a count, an `Unfollow`, a status without its rooms, or a subscription without its view.
+/// An upper bound of the encoded size of a count, an `Unsubscribe`, a status without its rooms, or a subscription without its view.
 const MESSAGE_BYTES_MAX: usize = 128;
 const ROOM_ID_BYTES: usize = 18;
 /// Without the name and topic.

@@ -438,11 +438,11 @@ impl Core {
     }
 
     fn broadcast_marker(&mut self, except: Option<ConnectionId>, room: RoomId, effects: &mut Vec<Effect>) {
-        let mark = self.rooms.marker(room);
+        let marker = self.rooms.marker(room);
         let unread_from = self.rooms.unread_from(room);
-        let mark = ReadMark { user: self.user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
-        self.recent_mentions.forget_through(room, mark.seq);
-        self.connections.broadcast(except, ServerEvent::Read(Read { room, marks: vec![mark] }), effects);
+        let marker = ReadMark { user: self.user, seq: marker.seq, delivered: marker.delivered, ordinal: marker.ordinal, unread_from };
+        self.recent_mentions.forget_through(room, marker.seq);
+        self.connections.broadcast(except, ServerEvent::Read(Read { room, marks: vec![marker] }), effects);
     }
 }
 

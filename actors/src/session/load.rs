@@ -20,9 +20,9 @@ const MENTIONS_MAX: usize = 10_000;
 
 /// A snapshot without its room list has been invalidated, and is ignored.
 pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
-    if let Some(SessionSnapshot { user_state, room_updates: Some(told) }) = snapshot {
+    if let Some(SessionSnapshot { user_state, room_updates: Some(updates) }) = snapshot {
         metrics().session_cache_hits.increment(1);
-        let mut loaded = with_snapshot(connection_state(ctx, user), user_state, told);
+        let mut loaded = with_snapshot(connection_state(ctx, user), user_state, updates);
         // The snapshot may come from a node with another release or configuration.
         ctx.reader.remove_hidden(user, &mut loaded.rooms).await?;
         return Ok(loaded);

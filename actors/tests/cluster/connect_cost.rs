@@ -81,7 +81,7 @@ impl Fixture {
         })
     }
 
-    /// The rooms for which node 1 has sent its own `Follow`.
+    /// The rooms for which node 1 has sent its own `Subscribe`.
     fn followed_singly(&self) -> Vec<RoomId> {
         let mut rooms = Vec::new();
         for (_, message) in self.cluster.node(1).take_sent() {

@@ -83,7 +83,7 @@ impl Script {
                 self.submitted.push(event.clone());
                 format!("-> submit {} as {}", name(event.cmid), event.seq)
             }
-            Effect::Respond { token, outcome: Outcome::Committed { seq, .. } } => format!("-> answer {token}: landed at {seq}"),
+            Effect::Respond { token, outcome: Outcome::Committed { seq, .. } } => format!("-> answer {token}: committed at {seq}"),
             Effect::Respond { token, outcome: Outcome::Refused(refused) } => format!("-> answer {token}: {}", refused.code.text()),
             Effect::Broadcast(events) => format!("-> show {:?}", events.iter().map(|e| e.seq).collect::<Vec<_>>()),
         }
@@ -118,8 +118,8 @@ fn request_is_acknowledged_and_broadcast_only_when_applied() {
          ask 2 2 b 5 hi
          -> submit b as 7
          applied 2
-         -> answer 1: landed at 6
-         -> answer 2: landed at 7
+         -> answer 1: committed at 6
+         -> answer 2: committed at 7
          -> show [6, 7]",
     );
 }
@@ -132,11 +132,11 @@ fn retry_waits_for_the_original_and_gets_the_same_response() {
          -> submit a as 6
          ask 2 1 a 5 hello
          applied 1
-         -> answer 1: landed at 6
-         -> answer 2: landed at 6
+         -> answer 1: committed at 6
+         -> answer 2: committed at 6
          -> show [6]
          ask 3 1 a 5 hello
-         -> answer 3: landed at 6",
+         -> answer 3: committed at 6",
     );
 }
 
@@ -152,8 +152,8 @@ fn duplicate_check_acknowledges_an_admitted_request_and_admits_none() {
          -> submit a as 6
          ask 4 1 a 5 prev=a hello
          applied 1
-         -> answer 3: landed at 6
-         -> answer 4: landed at 6
+         -> answer 3: committed at 6
+         -> answer 4: committed at 6
          -> show [6]",
     );
 }
@@ -177,7 +177,7 @@ fn cmid_conflict_is_reported_only_after_the_original_commits() {
          -> submit a as 6
          ask 2 1 a 5 other
          applied 1
-         -> answer 1: landed at 6
+         -> answer 1: committed at 6
          -> answer 2: id_conflict
          -> show [6]
          ask 3 2 a 5 hello
@@ -196,7 +196,7 @@ fn history_is_searched_for_a_duplicate_before_admission() {
          ask 2 1 b 100 hello
          -> 2 searches 101..=199 for b
          searched 2 199 found 120 b hello
-         -> answer 2: landed at 120",
+         -> answer 2: committed at 120",
     );
 }
 
@@ -291,7 +291,7 @@ fn rejection_waits_for_the_events_that_it_depends_on() {
          -> submit a as 6
          ask 2 9 b 5 stranger
          applied 1
-         -> answer 1: landed at 6
+         -> answer 1: committed at 6
          -> answer 2: not_found
          -> show [6]",
     );
@@ -350,7 +350,7 @@ fn permanent_rejection_in_a_cluster_waits_for_ownership_confirmation() {
          -> submit c as 6
          ours 1
          applied 1
-         -> answer 3: landed at 6
+         -> answer 3: committed at 6
          -> answer 1: not_found
          -> answer 2: out_of_order
          -> show [6]",
@@ -431,7 +431,7 @@ fn retry_of_an_evicted_event_is_found_in_history() {
         "ask 1 1 a 5 hello
          -> 1 searches 6..=6 for a
          searched 1 6 found 6 a hello
-         -> answer 1: landed at 6",
+         -> answer 1: committed at 6",
     );
 }
 

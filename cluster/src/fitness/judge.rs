@@ -67,7 +67,7 @@ impl Judge {
     }
 
     pub(crate) fn has_heartbeat(&self, node: NodeId, timeout_ms: u64, now_ms: u64) -> bool {
-        self.last_heartbeats.get(&node).is_some_and(|heard| now_ms.saturating_sub(heard.at_ms) <= timeout_ms)
+        self.last_heartbeats.get(&node).is_some_and(|heartbeat| now_ms.saturating_sub(heartbeat.at_ms) <= timeout_ms)
     }
 
     /// Call it for each new state, because a node can return between two checks.
@@ -156,7 +156,7 @@ impl Judge {
                 comparison.serving.insert(*id);
             }
             // Heartbeats are work too. They are all that a leader with a closed port misses.
-            let unanswered_ms = now_ms - self.last_heartbeats.get(id).map_or(0, |heard| heard.at_ms).max(self.leading_since_ms);
+            let unanswered_ms = now_ms - self.last_heartbeats.get(id).map_or(0, |heartbeat| heartbeat.at_ms).max(self.leading_since_ms);
             if unanswered_ms > UNANSWERED_MS_MAX / 3 && *id != leader {
                 let evidence = Evidence { late_rounds: 0, unanswered_ms, is_disconnected: unanswered_ms >= UNANSWERED_MS_MAX };
                 comparison.add(leader, *id, evidence);
@@ -188,18 +188,18 @@ impl Judge {
 
     /// Goes by the last report, however old, because a faulty leader receives none.
     fn can_take_over(&self, state: &State, node: NodeId) -> bool {
-        let report = self.last_heartbeats.get(&node).and_then(|heard| heard.report.as_ref());
+        let report = self.last_heartbeats.get(&node).and_then(|heartbeat| heartbeat.report.as_ref());
         state.has_status(node, Status::Active) && state.nodes[&node].spec.weight > 0 && !report.is_some_and(Report::has_lost_store)
     }
 
     fn reporters(&self, state: &State, now_ms: u64) -> Reporters<'_> {
         let current = self.last_heartbeats.iter().filter(|(id, _)| self.has_heartbeat(**id, REPORT_LIFETIME_MS, now_ms));
-        let reporters = current.filter_map(|(id, heard)| {
-            let node = state.nodes.get(id).filter(|node| node.status != Status::Joining && node.incarnation == heard.incarnation)?;
-            let report = heard.report.as_ref()?;
+        let reporters = current.filter_map(|(id, heartbeat)| {
+            let node = state.nodes.get(id).filter(|node| node.status != Status::Joining && node.incarnation == heartbeat.incarnation)?;
+            let report = heartbeat.report.as_ref()?;
             let reporter = Reporter {
                 report,
-                clock_base_ms: report.wall_ms.wrapping_sub(heard.at_ms).cast_signed(),
+                clock_base_ms: report.wall_ms.wrapping_sub(heartbeat.at_ms).cast_signed(),
                 is_down: node.status == Status::Down,
                 takes_slots: node.status == Status::Active && node.spec.weight > 0,
             };

@@ -89,7 +89,7 @@ impl Monitor {
 
     pub fn check(&mut self, reaches_store: bool, wall_ms: u64, now_ms: u64) -> Report {
         if let Some(paused_ms) = self.pauses.check(now_ms) {
-            self.forgive_pause(paused_ms, now_ms);
+            self.discount_pause(paused_ms, now_ms);
         }
         if self.is_store_failing == reaches_store {
             self.is_store_failing = !reaches_store;
@@ -100,7 +100,7 @@ impl Monitor {
     }
 
     /// Faults that were confirmed before the pause stay confirmed.
-    fn forgive_pause(&mut self, paused_ms: u64, now_ms: u64) {
+    fn discount_pause(&mut self, paused_ms: u64, now_ms: u64) {
         if let Some(since_ms) = &mut self.appending_since_ms {
             *since_ms = (*since_ms + now_ms - paused_ms).min(now_ms);
         }

@@ -49,8 +49,8 @@ pub(super) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(mut stream: S, hand
     let request =
         timeout(IO_TIMEOUT, read_frame(&mut stream, REQUEST_BYTES_MAX)).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?;
     let Frame::Request { id, body, .. } = request else { return Err(io::ErrorKind::InvalidData.into()) };
-    let (answer, response_rx) = oneshot::channel();
-    handler.knocked(BootstrapRequest { body, response: answer });
+    let (responder, response_rx) = oneshot::channel();
+    handler.on_bootstrap(BootstrapRequest { body, response: responder });
     let response = match timeout(RESPONSE_TIMEOUT, response_rx).await {
         Ok(Ok(body)) => ResponseBody::Done(body),
         Ok(Err(_)) => ResponseBody::Refused(Refusal::NotMember),

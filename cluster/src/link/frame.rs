@@ -54,7 +54,7 @@ pub enum Frame {
         table: u64,
         body: Bytes,
     },
-    /// A request. The caller stops waiting for the response `within_ms` after the request arrives.
+    /// A request. The caller stops waiting for the response `timeout_ms` after the request arrives.
     #[serde(rename = "ask")]
     Request {
         id: u64,

@@ -1,4 +1,4 @@
-//! Dispatches the traffic of one listener to the handler of each lane. Bootstrap requests go to the cluster lane's handler, `group`.
+//! Dispatches the traffic of one listener to the handler of each lane. Bootstrap requests go to the cluster lane's handler.
 
 use std::sync::Arc;
 
@@ -48,8 +48,8 @@ impl LinkHandler for Lanes {
             Lane::Chat => self.chat.runtime(lane),
         }
     }
-    fn knocked(&self, request: BootstrapRequest) {
-        self.cluster.knocked(request);
+    fn on_bootstrap(&self, request: BootstrapRequest) {
+        self.cluster.on_bootstrap(request);
     }
     fn quiet_links(&self) -> QuietLinks {
         self.cluster.quiet_links()

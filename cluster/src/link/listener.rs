@@ -39,7 +39,7 @@ pub trait LinkHandler: Send + Sync + 'static {
         None
     }
     /// Handles a request from a peer that is not authenticated as a member. Dropping the request rejects it.
-    fn knocked(&self, request: BootstrapRequest) {
+    fn on_bootstrap(&self, request: BootstrapRequest) {
         drop(request);
     }
     /// Decides which silent connections stay open. By default none does.

@@ -159,7 +159,7 @@ impl LinkHandler for ClusterLaneHandler {
     fn quiet_links(&self) -> QuietLinks {
         self.membership.quiet_links()
     }
-    fn knocked(&self, BootstrapRequest { body, response: answer }: BootstrapRequest) {
+    fn on_bootstrap(&self, BootstrapRequest { body, response: responder }: BootstrapRequest) {
         let membership = self.membership.clone();
         let files = self.files.clone();
         let lifetime = self.certificate_lifetime;
@@ -170,7 +170,7 @@ impl LinkHandler for ClusterLaneHandler {
                 (_, Ok(query)) => query.respond(&membership).map_or_else(wrong_cluster, BootstrapResponse::Membership),
                 _ => BootstrapResponse::Refused { reason: "incompatible node version; run the same release on both nodes".into() },
             };
-            let _ = answer.send(encode(&response).into());
+            let _ = responder.send(encode(&response).into());
         });
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! 1. **Raft** replicates the [`State`]: the members and each slot's owner. Any node can propose a [`Command`], which is forwarded to the
 //!    leader. Up to five nodes vote and the rest are learners.
-//! 2. **Activation.** A starting process commits `Activate`, or `Found` if it creates the cluster. That log index is its incarnation.
+//! 2. **Activation.** A starting process commits `Activate`, or `Bootstrap` if it creates the cluster. That log index is its incarnation.
 //!    A server that owns no slots activates with a weight of 0, and again with its own weight once it serves.
 //! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact.
 //! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent, if a witness agrees. The timeout is 250 ms

@@ -97,7 +97,7 @@ impl Membership {
         false
     }
 
-    /// A node answers an empty request, with `Stranger`.
+    /// A node answers an empty request, with `WrongRecipient`.
     pub(super) async fn witness(&self, suspect: NodeId) -> Response {
         let wait = Duration::from_millis(WITNESS_WAIT_MS);
         let answer = timeout(wait, self.inner.mesh.request(suspect, Bytes::new(), wait)).await;

@@ -33,7 +33,7 @@ impl Spec {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Creates the cluster. The founding node gets every slot, under a grant higher than `above`.
+    /// Creates the cluster. The founding node gets every slot, under a grant higher than `highest_grant`.
     #[serde(rename = "found")]
     Bootstrap {
         cluster: u128,

@@ -58,7 +58,7 @@ fn addresses<const N: usize>(nodes: [(NodeId, &str); N]) -> BTreeMap<NodeId, Str
 async fn wait_until_up(mesh: &Mesh, node: NodeId) -> u64 {
     let mut status = mesh.status(node).unwrap();
     let status = *status.wait_for(|status| *status != Status::Unreachable).await.unwrap();
-    let Status::Up { session } = status else { unreachable!("the predicate excludes `Away`") };
+    let Status::Up { session } = status else { unreachable!("the predicate excludes `Unreachable`") };
     session
 }
 

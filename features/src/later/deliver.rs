@@ -133,7 +133,7 @@ impl Scheduled {
         let cmid = cmid(user, message);
         let original = command(message);
         // The hook precedes the claim, so that the author can still cancel while the hook is down.
-        let act = match self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &original).await {
+        let reviewed = match self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &original).await {
             Verdict::Allow => original,
             Verdict::Rewrite(rewritten) => rewritten,
             Verdict::Reject(error) => return Err(error),
@@ -141,7 +141,7 @@ impl Scheduled {
         if !self.replace(user, message, sending(message)).await? {
             return Ok(Attempt::Dropped);
         }
-        let Err(rejected) = self.host.submit(user, room, cmid, act).await else { return Ok(Attempt::Posted) };
+        let Err(rejected) = self.host.submit(user, room, cmid, reviewed).await else { return Ok(Attempt::Posted) };
         // The suspension has just begun, or the room's node has not heard of its end yet.
         if rejected.reason == Some(Reason::Suspended) && hold::can_reopen(&self.host, room).await? {
             self.replace(user, message, ScheduledMessage { state: ScheduledState::Waiting, ..message.clone() }).await?;

@@ -44,7 +44,7 @@ impl<'a> Room<'a> {
     pub async fn create(session: &'a Session, options: &'a Options) -> Result<(Self, Load, Option<Load>)> {
         let Session { targets, deployment, .. } = session;
         let nodes = if targets.running.is_empty() { &targets.nodes[..] } else { &[] };
-        let cluster = targets.options.group.as_deref();
+        let cluster = targets.options.local_cluster.as_deref();
         timeout(SETUP_TIMEOUT, wait_until_balanced(cluster)).await.context("the cluster did not balance its slots")??;
         let mut prepared = run::prepare(&session.scenario, &targets.options, deployment, &|_| {}).await?;
         let target = prepared.target_config.build()?.node(targets.options.addresses[0]);

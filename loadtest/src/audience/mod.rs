@@ -125,7 +125,7 @@ impl Options {
             node.server = self.server.clone();
             node.set = self.keys.clone();
             node.nodes = self.nodes as u32;
-            node.group = self.nodes > 1;
+            node.is_cluster = self.nodes > 1;
             node.pins_clients = true;
             node.cpus = self.server_core.map(|core| vec![core]);
         }

@@ -210,9 +210,9 @@ impl Driver {
         let now_us = self.clock.now_us();
         match command {
             None => return Some(Disconnect::Dropped),
-            Some(Command::Submit { room, cmid, command: act, reply }) => {
+            Some(Command::Submit { room, cmid, command, reply }) => {
                 self.outcomes.insert(cmid, reply);
-                self.core.submit(now_us, room, cmid, act, fx);
+                self.core.submit(now_us, room, cmid, command, fx);
             }
             Some(Command::Page { request, reply }) if self.core.is_ready() => {
                 let id = self.core.request_page(now_us, request, fx);

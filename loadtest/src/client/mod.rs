@@ -69,7 +69,7 @@ pub enum Error {
     Closed(u16),
     #[error("the request was refused: {0}")]
     Refused(String),
-    /// A history page had seq `came` where `due` was expected.
+    /// A history page had seq `received` where `expected` was expected.
     #[error("a page of room {room} has seq {received}, expected {expected}")]
     Hole { room: RoomId, expected: u64, received: u64 },
     #[error("cannot write the history: {0}")]

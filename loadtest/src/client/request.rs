@@ -62,7 +62,7 @@ pub fn parts(frame: &ClientEvent) -> Option<(RequestHeader, RoomCommand)> {
     frame.clone().into_room_request().ok()
 }
 
-/// Whether `body` is the event that `act` from `sender` must produce.
+/// Whether `body` is the event that `command` from `sender` must produce.
 pub(crate) fn matches_event(command: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
     match (command, body) {
         (RoomCommand::Post { text, reply, origin }, EventBody::Message(m)) => m.text == *text && m.reply == *reply && m.origin == *origin,

@@ -55,11 +55,11 @@ pub async fn run(population: &Population, user: usize, gate: &RwLock<()>) -> Res
         sleep(THINK_TIME_MEAN.mul_f64(random.exponential())).await;
         let _acting = gate.read().await;
         let (action, _) = WEIGHTS[weights.choose(&mut random).unwrap_or_default()];
-        act(population, user, action, number, &mut random).await?;
+        perform(population, user, action, number, &mut random).await?;
     }
 }
 
-async fn act(population: &Population, user: &User, action: Action, number: u64, random: &mut Random) -> Result<()> {
+async fn perform(population: &Population, user: &User, action: Action, number: u64, random: &mut Random) -> Result<()> {
     // Every action draws the same numbers, so that an outcome does not shift the later choices.
     let mut choose = |min: usize, count: usize| random.between(min as u32, count as u32 - 1) as usize;
     let room = population.rooms[choose(1, population.rooms.len())];

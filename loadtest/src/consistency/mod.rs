@@ -149,7 +149,7 @@ impl<'a> Checker<'a> {
 
     async fn check(&self, context: &str, healed_at: Instant) {
         // A fault may have replaced a node.
-        if let Some(cluster) = &self.options.group
+        if let Some(cluster) = &self.options.local_cluster
             && let Ok(addresses) = cluster.addresses().await
         {
             self.population.nodes.replace(addresses);

@@ -69,7 +69,7 @@ pub enum Entry {
         room: RoomId,
         head: u64,
     },
-    /// A history page requested at time `asked`. `fill` is set if it was requested to fill a gap.
+    /// A history page requested at time `requested`. `fill` is set if it was requested to fill a gap.
     Page {
         room: RoomId,
         #[serde(rename = "asked")]

@@ -34,7 +34,7 @@ pub struct Options {
     cores: Vec<NonZeroUsize>,
     /// Limit each node of the started cluster to this share of a core, such as 0.1, while a step's load runs; requires Linux and
     /// permission to create cgroups
-    #[arg(long, value_name = "CORES", value_parser = CpuQuota::parse, requires_all = ["find_users", "start", "group"])]
+    #[arg(long, value_name = "CORES", value_parser = CpuQuota::parse, requires_all = ["find_users", "start", "is_cluster"])]
     // Clap waives a requirement that conflicts with a given option.
     #[arg(conflicts_with_all = ["cores", "history", "admin"])]
     node_cpu: Option<CpuQuota>,

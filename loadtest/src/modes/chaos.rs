@@ -25,7 +25,7 @@ pub(crate) async fn chaos(options: &Options) -> Result<u8> {
     let scenario = scenario(options)?;
     // The harness may only kill nodes that it started.
     let mut node = node::Options { start: true, ..options.node.clone() };
-    if node.group && node.nodes == 1 {
+    if node.is_cluster && node.nodes == 1 {
         node.nodes = DEFAULT_CLUSTER_NODES;
     }
     let folder = tempfile::tempdir()?;
@@ -46,7 +46,7 @@ pub(crate) async fn chaos(options: &Options) -> Result<u8> {
 
 fn scenario(options: &Options) -> Result<Scenario> {
     let node = &options.node;
-    let name = match (node.group, node.net) {
+    let name = match (node.is_cluster, node.net) {
         (false, _) => "chaos",
         (true, false) if node.database.is_configured() => "chaos-database",
         (true, false) => "chaos-cluster",

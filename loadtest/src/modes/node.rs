@@ -47,9 +47,9 @@ pub struct Options {
     pub nodes: u32,
     /// The nodes form one cluster; with --start, they share a store process
     #[arg(long = "cluster")]
-    pub group: bool,
+    pub is_cluster: bool,
     /// Run the cluster in network namespaces to allow network faults; requires Linux, root and nftables
-    #[arg(long, requires = "group")]
+    #[arg(long, requires = "is_cluster")]
     pub net: bool,
     /// Override a config key of the started nodes; the value uses TOML syntax
     #[arg(long, value_name = "SECTION.KEY=VALUE", value_parser = parse_override)]
@@ -220,7 +220,7 @@ impl TargetNodes {
         let needs_api_key = options.needs_api_key;
         ensure!(options.connection.api_key_file.is_none(), "--api-key-file is for a running server, but this run starts its own");
         ensure!(
-            !needs_api_key || options.group || options.nodes == 1,
+            !needs_api_key || options.is_cluster || options.nodes == 1,
             "viewers and the actions `server_post` and `view` require one node or --cluster"
         );
         let folder = tempfile::tempdir()?;
@@ -229,18 +229,18 @@ impl TargetNodes {
             keys.extend(["anonymous_per_address_max", "anonymous_requests_per_minute"].map(|key| ("limits", key, "100000".to_owned())));
         }
         let has_bucket = options.set.iter().any(|(_, key, _)| key == "s3_bucket");
-        if options.group && !has_bucket && options.needs_files {
+        if options.is_cluster && !has_bucket && options.needs_files {
             keys.push(("files", "dir", serde_json::to_string(&folder.path().join("files"))?));
         }
         keys.extend(options.node_threads.map(|threads| ("edge", "io_workers", threads.to_string())));
         let keys = process::with_overrides(keys, &options.set);
-        ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
+        ensure!(options.is_cluster || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");
         let start_error = || format!("cannot start a node with {} (use --server to choose the binary)", options.server.display());
         let mut nodes = Vec::new();
         let mut addresses = Vec::new();
         let mut cluster = None;
-        if options.group {
+        if options.is_cluster {
             let base = ClusterSpec::new(options.nodes as usize, &keys);
             let spec = ClusterSpec { spare: 1, net: options.net, database: options.database.clone(), cpus: options.cpus.clone(), ..base };
             let started = LocalCluster::launch(&options.server, folder.path(), spec, options.pins_clients, options.node_threads).await;
@@ -260,7 +260,7 @@ impl TargetNodes {
         let run = run::Options {
             addresses,
             nodes: nodes.clone(),
-            group: cluster,
+            local_cluster: cluster,
             workers: worker_options,
             config,
             ..run::Options::new(mode, first)

@@ -64,9 +64,9 @@ impl Session {
         configure(&mut targets.options);
         targets.options.stop = stop.clone();
         let has_key = targets.api_key.is_some();
-        let scenario = run::fit_to_nodes(&scenario, &targets.options, node.group || has_key, has_key)?;
+        let scenario = run::fit_to_nodes(&scenario, &targets.options, node.is_cluster || has_key, has_key)?;
         ensure!(has_key || !scenario.needs_api_key(), "rooms with `viewers` require --api-key-file");
-        let deployment = Deployment::new(&scenario, targets.api_key.clone(), node.group || has_key);
+        let deployment = Deployment::new(&scenario, targets.api_key.clone(), node.is_cluster || has_key);
         let warnings = stop.cancel_on_request(check_server(&scenario, &targets, &deployment)).await?;
         Ok(Self { scenario, targets, deployment, warnings })
     }

@@ -55,7 +55,7 @@ pub async fn find(
     output: &output::Options,
 ) -> Result<u8> {
     ensure!(node.start || node.connection.api_key_file.is_some(), "--find-users needs --start or --api-key-file");
-    ensure!(node.group || node.nodes == 1, "--find-users needs one node or --cluster");
+    ensure!(node.is_cluster || node.nodes == 1, "--find-users needs one node or --cluster");
     ensure!(
         node.join == 0 || std::env::var_os(run::KEY_ENV).is_some(),
         "with --find-users, set {} on every machine and start the workers with --repeat",
@@ -184,14 +184,14 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
     let measurement = Measurement::start();
     let limit = cgroups.map(CpuCgroups::limit).transpose()?;
     let load = session.sample(ready(()), connected.load());
-    let ((loaded, nodes), before, after) = CpuSnapshot::around(options.group.as_deref(), &scenario.phase, load).await;
+    let ((loaded, nodes), before, after) = CpuSnapshot::around(options.local_cluster.as_deref(), &scenario.phase, load).await;
     drop(limit);
     drop(measurement);
     let machine_percent = after.machine_percent_since(&before);
     let loaded = loaded?;
     let generator = HeadlineMetric::cost("generator CPU", loaded.generator_cores(), "cores");
     let (mut run, _) = loaded.checkpoint().await?;
-    if options.group.is_some() {
+    if options.local_cluster.is_some() {
         run.metrics.extend(cgroups.map(|cgroups| HeadlineMetric::cost("node CPU limit", cgroups.quota().cores(), "cores")));
         run.metrics.extend(after.metrics_since(&before));
         run.metrics.push(generator);

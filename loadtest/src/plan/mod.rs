@@ -140,7 +140,7 @@ impl Plan {
         Some(PlannedAction { at_us, user, activity: Activity::Offline { us: flaps.offline.us() } })
     }
 
-    fn act(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
+    fn plan_action(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
         let schedule = &mut self.schedules[index];
         let user = schedule.user;
         let sampler = &self.personas[usize::from(self.population.personas[schedule.user as usize])];
@@ -181,7 +181,7 @@ impl Iterator for Plan {
     fn next(&mut self) -> Option<PlannedAction> {
         loop {
             let Reverse((at_us, index, is_flap)) = self.queue.pop()?;
-            let action = if is_flap { self.flap(at_us, index) } else { self.act(at_us, index) };
+            let action = if is_flap { self.flap(at_us, index) } else { self.plan_action(at_us, index) };
             if action.is_some() {
                 return action;
             }

@@ -35,7 +35,7 @@ async fn measure(options: &Options) -> Result<[f64; 3]> {
     let cluster = Arc::new(LocalCluster::start_pinned(&options.server, folder.path(), ClusterSpec::new(NODES, &keys)).await?);
     let addresses = cluster.addresses().await?;
     let base = run::Options::new("guard", addresses[0]);
-    let run_options = run::Options { addresses, nodes: cluster.nodes(), group: Some(cluster.clone()), ..base };
+    let run_options = run::Options { addresses, nodes: cluster.nodes(), local_cluster: Some(cluster.clone()), ..base };
     let started = Notify::new();
     let on_event = |event| {
         if matches!(event, RunEvent::Started { .. }) {

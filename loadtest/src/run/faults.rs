@@ -50,7 +50,7 @@ impl FaultInjector {
         let mut due: Vec<_> = scenario.fault.iter().flat_map(occurrences).collect();
         due.sort_by_key(|(at, _)| *at);
         let node = options.nodes.first().cloned();
-        let cluster = options.group.clone();
+        let cluster = options.local_cluster.clone();
         Self { due: due.into(), node, cluster, node_faults: 0, clock, start_us, in_flight: None, records: Vec::new() }
     }
 

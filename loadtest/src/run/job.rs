@@ -117,7 +117,7 @@ pub struct Participants {
 pub enum CoordinatorMessage {
     /// Run these phases, starting at this time on the run clock.
     Go { at_us: u64, phases: Range<usize> },
-    /// Cut this share of the connections for `away_us`.
+    /// Cut this share of the connections for `offline_us`.
     Cut {
         share: f64,
         #[serde(rename = "away_us")]

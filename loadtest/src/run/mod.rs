@@ -82,7 +82,7 @@ pub struct Options {
     /// The nodes whose processes are known.
     pub nodes: Vec<MonitoredNode>,
     /// The cluster, if the harness started one. Users may then connect to any node.
-    pub group: Option<Arc<LocalCluster>>,
+    pub local_cluster: Option<Arc<LocalCluster>>,
     /// The nodes' config overrides, if the harness started them.
     pub config: Vec<String>,
     /// The number and kind of workers.
@@ -109,7 +109,7 @@ impl Options {
             addresses: vec![address],
             trust: None,
             nodes: MonitoredNode::find_local(address).into_iter().collect(),
-            group: None,
+            local_cluster: None,
             config: Vec::new(),
             workers: WorkerOptions { workers: 1, kind: WorkerKind::Process, remote: None },
             history: None,
@@ -126,7 +126,7 @@ impl Options {
 /// A progress event for observers. The run does not depend on how it is handled.
 #[derive(Clone, Debug)]
 pub enum RunEvent {
-    /// The preparation step `what` has completed `done` of `all` items.
+    /// The preparation `step` has completed `done` of `total` items.
     Preparing {
         step: &'static str,
         done: u32,
@@ -134,7 +134,7 @@ pub enum RunEvent {
     },
     /// An instruction that the operator must follow.
     Instruction(String),
-    /// The first phase has started. `lasts_s` is the total duration of all phases.
+    /// The first phase has started. `duration_s` is the total duration of all phases.
     Started {
         duration_s: f64,
     },
@@ -151,7 +151,7 @@ pub type RunEventSink<'a> = &'a (dyn Fn(RunEvent) + Sync);
 /// Creates users and rooms, runs all phases, waits for outstanding deliveries, audits the rooms and judges the run.
 /// It is for temporary nodes: only the command line checks a server first and removes the data afterwards.
 pub async fn run(scenario: &Scenario, options: &Options, on_event: RunEventSink<'_>) -> Result<RunReport> {
-    let is_cluster = options.group.is_some();
+    let is_cluster = options.local_cluster.is_some();
     let scenario = &fit_to_nodes(scenario, options, is_cluster, false)?;
     run_on(scenario, options, &Deployment::new(scenario, None, is_cluster), on_event).await
 }
@@ -175,7 +175,7 @@ pub(crate) async fn run_on(
 pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: bool, has_key: bool) -> Result<Scenario> {
     ensure!(!options.addresses.is_empty(), "a run needs a node");
     for fault in &scenario.fault {
-        let (available, flag) = match &options.group {
+        let (available, flag) = match &options.local_cluster {
             Some(cluster) if cluster.has_net() => (FaultRequirement::Net, ""),
             Some(_) => (FaultRequirement::Cluster, "--net"),
             None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--cluster"),

@@ -185,7 +185,7 @@ impl<'a> Loaded<'a> {
 }
 
 async fn server_version(options: &Options, prepared: &Prepared) -> Result<Option<String>> {
-    let members = options.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default();
+    let members = options.local_cluster.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default();
     if let Some(version) = options.nodes.first().or(members.first()).and_then(MonitoredNode::version) {
         return Ok(Some(version.to_owned()));
     }

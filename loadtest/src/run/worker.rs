@@ -299,7 +299,7 @@ impl Worker {
                 if kind.uses_rest() {
                     self.product.start(user, kind, room, bytes, timing);
                 } else {
-                    user.act(kind, room, bytes, timing, &self.shared);
+                    user.perform(kind, room, bytes, timing, &self.shared);
                 }
             }
         }

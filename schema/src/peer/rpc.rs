@@ -66,7 +66,7 @@ pub enum PeerRequest {
     Trace { message: TraceQuery },
     /// To any node: returns its newest traces, at most `max`.
     Traces { max: u16 },
-    /// To any node: traces all messages of the room or user `whose` for the next `for_s` seconds. The response is `TracingStarted`.
+    /// To any node: traces all messages of the room or user `target` for the next `duration_s` seconds. The response is `TracingStarted`.
     #[serde(rename = "follow")]
     StartTracing {
         #[serde(rename = "whose")]

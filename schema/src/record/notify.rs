@@ -315,7 +315,7 @@ impl Record for NotifyExpiryRow {
     }
 }
 
-/// The predecessor of [`NotifyExpiryRow`], which is written below the feature level `SCALABLE_FEATURES`.
+/// The predecessor of [`NotifyExpiryRow`], which is written below feature level 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotifiedUser {
     pub week: u64,

@@ -79,8 +79,7 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let pin = event(9, 8, EventBody::Pin { target: 7, on: true });
     let read = ClientEvent::Read(Read { id: 7, room, seq: 41, ordinal: 30 });
     let template = request.clone();
-    let forwarded =
-        |act| PeerMessage::Requests { room, requests: vec![Forwarded { command: act, ..template.clone() }], traced: Vec::new() };
+    let forwarded = |command| PeerMessage::Requests { room, requests: vec![Forwarded { command, ..template.clone() }], traced: Vec::new() };
     let set_access = Forwarded { command: RoomCommand::SetAccess(access()), ..request.clone() };
     let receipts = || vec![ReceiptAdvance { user: bob(), from: (7, 9), to: (41, 42) }];
     let covered = vec![MessageReceipts { seq: 40, author: user, read: 120, delivered: 300 }];

@@ -51,7 +51,7 @@ pub struct Entry {
     pub awaits_response: bool,
     /// The second in which an event without an ID was last rejected, or 0 if none was. It wraps after 18 hours.
     pub refused_at: u16,
-    /// When the last byte arrived. Before `hello`, when the connection opened; with `awaits_answer`, when the heartbeat was sent; while
+    /// When the last byte arrived. Before `hello`, when the connection opened; with `awaits_response`, when the heartbeat was sent; while
     /// closing, when closing started.
     pub last_activity: Tick,
     /// The time of the next deadline check. Earlier timers that are still on the wheel are ignored.

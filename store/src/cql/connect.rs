@@ -95,7 +95,7 @@ pub async fn open_session(config: &CqlConfig) -> Result<Session, Error> {
     .await
 }
 
-/// `why` is the driver's message, which nests several reasons.
+/// `reason` is the driver's message, which nests several reasons.
 fn connect_error_message(points: &str, reason: &str) -> String {
     let (context, reason) = reason.rsplit_once("reason: ").or(reason.rsplit_once("failed with: ")).unwrap_or(("", reason));
     if reason.contains("certificate") {

@@ -30,7 +30,7 @@ pub struct RemoteConfig {
     pub secret: Secret,
     /// A PEM file of trusted CA certificates. Required unless the address is a loopback address.
     pub authority: Option<PathBuf>,
-    /// The timeout for urgent calls. `plain_within` is the timeout for plain writes.
+    /// The timeout for urgent calls. `plain_timeout` is the timeout for plain writes.
     pub timeout: Duration,
     pub plain_timeout: Duration,
     /// How long `Remote::open` waits for the store process.

@@ -49,7 +49,7 @@ pub enum Frame {
         #[serde(rename = "why")]
         reason: Refusal,
     },
-    /// A request. The node stops waiting `within_ms` after its arrival.
+    /// A request. The node stops waiting `timeout_ms` after its arrival.
     #[serde(rename = "ask")]
     Request {
         id: u64,

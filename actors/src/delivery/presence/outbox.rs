@@ -1,7 +1,7 @@
 //! Batches the statuses that a session owner sends to the nodes that watch them.
 //!
 //! The outbox holds who has changed, not the change. A change of a user's rooms waits for a message that was built before it, so a
-//! message's rooms are never older than an `Enter` or `Exit` that the node has already received.
+//! message's rooms are never older than a change of subscriptions that the node has already received.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};

@@ -14,11 +14,11 @@ const IS_READ: u64 = 1 << 2;
 
 /// Packs the snapshot in the order of `rooms`, which must be all the user's rooms. `None` if it has draft state or mentions.
 pub fn pack(snapshot: &SessionSnapshot, rooms: impl Iterator<Item = RoomId>) -> Option<Vec<u8>> {
-    let SessionSnapshot { user_state, room_updates: Some(told) } = snapshot else { return None };
-    if !user_state.drafts.is_empty() || told.mentions.iter().any(|(_, seqs)| !seqs.is_empty()) {
+    let SessionSnapshot { user_state, room_updates: Some(updates) } = snapshot else { return None };
+    if !user_state.drafts.is_empty() || updates.mentions.iter().any(|(_, seqs)| !seqs.is_empty()) {
         return None;
     }
-    let roles: FastMap<RoomId, (Role, u64)> = told.roles.iter().map(|(room, role, seq)| (*room, (*role, *seq))).collect();
+    let roles: FastMap<RoomId, (Role, u64)> = updates.roles.iter().map(|(room, role, seq)| (*room, (*role, *seq))).collect();
     let markers: FastMap<RoomId, ReadMarker> = user_state.read_markers.iter().copied().collect();
     let mut numbers = vec![STATUSES.iter().position(|status| *status == user_state.chosen_status)? as u64];
     let mut count = 0;

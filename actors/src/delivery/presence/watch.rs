@@ -12,7 +12,7 @@ use schema::{ConnectionId, ServerEvent, UserId};
 use super::{Presence, Shard};
 use crate::delivery::subscribers::Subscribers;
 
-/// Users who gained their first local watcher (`begun`) or lost their last one (`ended`).
+/// Users who gained their first local watcher (`started`) or lost their last one (`ended`).
 pub struct WatchChanges {
     pub started: Vec<UserId>,
     pub ended: Vec<UserId>,

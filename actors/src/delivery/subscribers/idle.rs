@@ -79,7 +79,7 @@ impl Subscribers {
         ended.into_iter().for_each(|(room, owner)| self.renew_subscription(room, owner));
     }
 
-    /// Repeats a subscription that began after the room's eviction, because its request may have overtaken the `Unfollow`.
+    /// Repeats a subscription that began after the room's eviction, because its request may have overtaken the `Unsubscribe`.
     fn renew_subscription(&self, room: RoomId, owner: NodeId) {
         if let Some(entry) = self.shard(room).lock().get_mut(&room)
             && let Some(remote) = entry.remote.as_deref_mut().filter(|remote| remote.subscriptions.is_subscribed_to(owner))
@@ -92,7 +92,7 @@ impl Subscribers {
     }
 }
 
-/// Returns the node that must be sent `Unfollow`.
+/// Returns the node that must be sent `Unsubscribe`.
 fn evict(shard: &mut FastMap<RoomId, Entry>, room: RoomId) -> Option<NodeId> {
     shard.remove(&room)?.remote?.subscriptions.owner()
 }

@@ -89,11 +89,11 @@ impl Subscribers {
             return;
         };
         // A waiting receipt that is already stored would not count as an advance, and its authors would never get it.
-        let waiting: HashMap<_, _> = markers.iter().map(|mark| (mark.user, (mark.seq, mark.delivered))).collect();
-        for mark in &mut stored {
-            let Some((seq, delivered)) = waiting.get(&mark.user) else { continue };
-            mark.seq = if mark.seq == *seq { 0 } else { mark.seq };
-            mark.delivered = if mark.delivered == *delivered { 0 } else { mark.delivered };
+        let waiting: HashMap<_, _> = markers.iter().map(|marker| (marker.user, (marker.seq, marker.delivered))).collect();
+        for marker in &mut stored {
+            let Some((seq, delivered)) = waiting.get(&marker.user) else { continue };
+            marker.seq = if marker.seq == *seq { 0 } else { marker.seq };
+            marker.delivered = if marker.delivered == *delivered { 0 } else { marker.delivered };
         }
         let mut log = ReceiptLog::loaded(messages.iter().chain(events.iter().map(|event| &**event)), stored);
         for markers in markers.chunks(crate::delivery::relay::MARKERS_MAX) {
@@ -157,6 +157,6 @@ impl Subscribers {
 
 /// Receipts that go to all of the room's members.
 pub(super) fn for_everyone(marks: Vec<ReadMark>) -> ReceiptBatch {
-    let receipts = marks.into_iter().map(|mark| ReceiptAdvance { user: mark.user, from: (0, 0), to: (mark.seq, mark.delivered) });
+    let receipts = marks.into_iter().map(|marker| ReceiptAdvance { user: marker.user, from: (0, 0), to: (marker.seq, marker.delivered) });
     ReceiptBatch { receipts: receipts.collect(), messages: None, is_large: false }
 }

@@ -46,7 +46,7 @@ pub(super) struct RemoteEntry {
     /// Notified when the owner responds, the room becomes local, or the broadcast head moves.
     pub progress: Arc<Notify>,
     pub muting: Muting,
-    /// The latest request that was sent as `Follow`.
+    /// The latest request that was sent as `Subscribe`.
     pub sent_request: u64,
 }
 

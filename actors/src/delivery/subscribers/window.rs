@@ -141,7 +141,10 @@ impl Window {
             (EventBody::React { on: false, .. } | EventBody::Pin { on: false, .. }, Some(key)) => _ = self.annotations.remove(&key),
             (EventBody::React { .. }, Some(key)) if self.annotations.len() >= REACTIONS_MAX && self.messages.contains_key(&key.0) => {
                 // Reactions to older messages make way.
-                let older = self.annotations.range(..(key.0, Vec::new())).find(|(_, mark)| matches!(mark.body, EventBody::React { .. }));
+                let older = self
+                    .annotations
+                    .range(..(key.0, Vec::new()))
+                    .find(|(_, annotation)| matches!(annotation.body, EventBody::React { .. }));
                 if let Some(older) = older.map(|(key, _)| key.clone()) {
                     self.annotations.remove(&older);
                     self.annotations.insert(key, event.clone());
@@ -204,9 +207,10 @@ impl Window {
         let mut messages: Vec<Event> = self.latest_messages().map(|message| Event::clone(message)).collect();
         messages.reverse();
         let first = messages.first().map_or(u64::MAX, |message| message.seq);
-        let mut marks: Vec<Event> = self.annotations.range((first, Vec::new())..).map(|(_, mark)| Event::clone(mark)).collect();
-        marks.sort_by_key(|mark| mark.seq);
-        (messages, marks)
+        let mut annotations: Vec<Event> =
+            self.annotations.range((first, Vec::new())..).map(|(_, annotation)| Event::clone(annotation)).collect();
+        annotations.sort_by_key(|annotation| annotation.seq);
+        (messages, annotations)
     }
 
     /// Whether all events after `after` are in memory.
@@ -332,8 +336,8 @@ mod tests {
         let message = room.post(1, "hello");
         let edit = room.add(1, EventBody::Edit { target: message, text: "hello again".into(), silent: false });
         (0..2_000).for_each(|_| _ = room.add(2, EventBody::Member { user: user(2), role: None, members: 1, previous: None }));
-        let (messages, marks) = room.window.recent();
-        assert_eq!((seqs(&messages), seqs(&marks)), (vec![message], vec![edit]));
+        let (messages, annotations) = room.window.recent();
+        assert_eq!((seqs(&messages), seqs(&annotations)), (vec![message], vec![edit]));
         assert!(room.window.can_replay(room.head - 500, room.head));
         assert!(!room.window.can_replay(room.head - 501, room.head));
         assert!(!room.window.can_replay(room.head + 1, room.head));
@@ -398,11 +402,11 @@ mod tests {
         let target = room.post(1, "popular");
         (0..600).for_each(|n| _ = room.add(2, EventBody::React { target, emoji: format!("e{n}"), on: true }));
         let edit = room.add(1, EventBody::Edit { target, text: "edited".into(), silent: false });
-        let marks = room.window.recent().1;
-        assert_eq!((marks.len(), marks.last().map(|mark| mark.seq)), (REACTIONS_MAX + 1, Some(edit)));
+        let annotations = room.window.recent().1;
+        assert_eq!((annotations.len(), annotations.last().map(|annotation| annotation.seq)), (REACTIONS_MAX + 1, Some(edit)));
         let target = room.post(1, "newer");
         let reaction = room.add(2, EventBody::React { target, emoji: "e".into(), on: true });
-        let marks = room.window.recent().1;
-        assert_eq!((marks.len(), marks.last().map(|mark| mark.seq)), (REACTIONS_MAX + 1, Some(reaction)));
+        let annotations = room.window.recent().1;
+        assert_eq!((annotations.len(), annotations.last().map(|annotation| annotation.seq)), (REACTIONS_MAX + 1, Some(reaction)));
     }
 }

@@ -55,7 +55,7 @@ pub enum Effect {
     ReadTail {
         from: u64,
     },
-    /// `again` marks an identical retry, which must be sent after a backoff.
+    /// `is_retry` marks an identical retry, which must be sent after a backoff.
     Append {
         append: Append,
         is_retry: bool,

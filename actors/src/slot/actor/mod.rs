@@ -130,7 +130,7 @@ impl Actor for SlotActor {
                 state.pending_rooms.insert(room);
                 state.activate_pending_rooms(&myself).await;
             }
-            // The ring has the new table, and `Placed` is about to arrive.
+            // The ring has the new table, and `PlacementChanged` is about to arrive.
             SlotMessage::WakeSession(user) if state.grant.is_none() && state.granted().is_some() => {
                 drop(myself.send_after(PLACEMENT_DELAY, move || SlotMessage::WakeSession(user)));
             }

@@ -82,8 +82,8 @@ impl Host {
         let unknown: Vec<usize> = (0..users.len()).filter(|index| !members[*index]).collect();
         for indices in unknown.chunks(ROLES_AT_ONCE) {
             let read_at = Instant::now();
-            let asked = indices.iter().map(|index| users[*index]).collect::<Vec<_>>();
-            let roles = self.roles(room, &asked).await?;
+            let candidates = indices.iter().map(|index| users[*index]).collect::<Vec<_>>();
+            let roles = self.roles(room, &candidates).await?;
             for (&index, role) in indices.iter().zip(roles) {
                 members[index] = role.is_some();
                 if let Some(removed) = removed.filter(|_| role.is_some()) {

@@ -74,7 +74,7 @@ async fn run_scenario(cluster: &Arc<LocalCluster>, scenario: &Scenario) -> Resul
     let nodes = cluster.nodes();
     let addresses = cluster.addresses().await?;
     let first = *addresses.first().context("the cluster has no nodes")?;
-    let options = run::Options { addresses, nodes, group: Some(Arc::clone(cluster)), ..run::Options::new(&scenario.name, first) };
+    let options = run::Options { addresses, nodes, local_cluster: Some(Arc::clone(cluster)), ..run::Options::new(&scenario.name, first) };
     let outcome = run::run(scenario, &options, &|_| {}).await;
     let report = with_log_tail(cluster, outcome).await?;
     ensure_green(&report)?;

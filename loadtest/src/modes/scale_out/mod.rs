@@ -105,7 +105,7 @@ impl Cluster {
         let cgroups = user_limit::create_cgroups(options.node_cpu, nodes)?;
         let node = node::Options {
             start: true,
-            group: true,
+            is_cluster: true,
             nodes,
             server: options.server.clone(),
             set: options.set.clone(),

@@ -115,7 +115,7 @@ pub async fn execute(
     let node_threads = options.node_cpu.map(CpuQuota::whole_cores).or(node_threads);
     // Declared before the nodes, so that they are removed after those have exited.
     let cgroups = options.node_cpu.map(|quota| user_limit::create_cgroups(quota, nodes)).transpose()?;
-    let node = node::Options { group: true, nodes, node_threads, workers: WORKERS_PER_BATCH, ..node };
+    let node = node::Options { is_cluster: true, nodes, node_threads, workers: WORKERS_PER_BATCH, ..node };
     let on_event = |event| view.on_event(event);
     let mut targets = stop.cancel_on_request(TargetNodes::prepare(&node, "crowd")).await?;
     targets.options.trust = trust;
@@ -303,7 +303,8 @@ impl Run<'_> {
     ) -> Result<()> {
         let slowed = slow_time::Measurement::start();
         let loads = join_all(connected.drain(..).map(|batch| batch.load_phases(phases.clone())));
-        let work = CpuSnapshot::around(self.cluster.group.as_deref(), &self.scenario.phase[phases.clone()], join(loads, measurement));
+        let work =
+            CpuSnapshot::around(self.cluster.local_cluster.as_deref(), &self.scenario.phase[phases.clone()], join(loads, measurement));
         let ((loaded, (own, outcome)), before, after) = work.await;
         outcome.unwrap_or_else(|error| results.fail(format!("{name}: {error:#}")));
         let mut usage = after.metrics_since(&before);
@@ -341,7 +342,7 @@ impl Run<'_> {
 
     /// All nodes in the order of their start, including the killed and the added one.
     fn nodes(&self) -> Vec<MonitoredNode> {
-        self.cluster.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default()
+        self.cluster.local_cluster.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default()
     }
 
     /// `None` before the join.
@@ -385,7 +386,7 @@ impl Run<'_> {
         let started = Instant::now();
         self.added_at.set(Some(started));
         let join = async {
-            let cluster = self.cluster.group.as_ref().context("the nodes do not form a cluster")?;
+            let cluster = self.cluster.local_cluster.as_ref().context("the nodes do not form a cluster")?;
             cluster.add_node_at(self.cluster.addresses.last().copied()).await?;
             if let Some((cgroups, node)) = self.cgroups.zip(self.nodes().pop()) {
                 cgroups.attach_at(self.cluster.nodes.len() - 1, node.pid())?;

@@ -59,7 +59,7 @@ pub(crate) async fn user_memory(Options { connect_timeout, skip_idle, failover, 
     }
     node.workers = node.workers.max(node.nodes);
     // The last value of a key wins, so those of `--set` follow.
-    node.set = default_overrides(*failover, node.group)?;
+    node.set = default_overrides(*failover, node.is_cluster)?;
     node.set.extend(options.node.set.iter().cloned());
     let deadline = connect_timeout.map_or(Duration::MAX, Span::duration);
     if *failover {

@@ -182,10 +182,10 @@ impl User {
         self.connection.borrow().ended
     }
 
-    pub fn act(&self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, shared: &Shared) {
+    pub fn perform(&self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, shared: &Shared) {
         let mut fx = Effects::default();
         let was_due_us = self.core().due_us();
-        self.core.borrow_mut().act(kind, room, bytes, timing, &mut shared.accounting.borrow_mut(), &mut fx);
+        self.core.borrow_mut().perform(kind, room, bytes, timing, &mut shared.accounting.borrow_mut(), &mut fx);
         self.apply_effects(fx, shared);
         // A user that is waiting out a requested delay reconnects early once it has a request to send.
         if !self.core().is_ready() || self.core().due_us() != was_due_us {

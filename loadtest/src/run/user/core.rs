@@ -200,7 +200,7 @@ impl Core {
     }
 
     /// Performs a scheduled action.
-    pub fn act(&mut self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
+    pub fn perform(&mut self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
         let Ok(room_index) = self.rooms.binary_search_by_key(&room, |room| room.number) else { return };
         if self.shown.is_some_and(|shown| shown != room_index) {
             self.shown = Some(room_index);

@@ -52,10 +52,10 @@ impl Fixture {
     }
 
     /// Performs an action that is scheduled now and sent 500 µs late.
-    fn act(&mut self, kind: ActionKind) -> Vec<ClientEvent> {
+    fn perform(&mut self, kind: ActionKind) -> Vec<ClientEvent> {
         let mut fx = Effects::default();
         let timing = Timing { intended_us: self.now_us, actual_us: self.now_us + 500 };
-        self.core.act(kind, 0, 80, timing, &mut self.accounting, &mut fx);
+        self.core.perform(kind, 0, 80, timing, &mut self.accounting, &mut fx);
         fx.send
     }
 
@@ -106,9 +106,9 @@ fn ok(request: &ClientEvent, seq: u64) -> ServerEvent {
 #[test]
 fn requests_and_queries_are_unanswered_until_their_response() {
     let mut fixture = Fixture::new();
-    let post = fixture.act(ActionKind::Post);
-    fixture.act(ActionKind::Page);
-    fixture.act(ActionKind::Typing);
+    let post = fixture.perform(ActionKind::Post);
+    fixture.perform(ActionKind::Page);
+    fixture.perform(ActionKind::Typing);
     let kinds = |fixture: &Fixture| fixture.core.unanswered().map(|(kind, _)| kind).collect::<Vec<_>>();
     assert_eq!(kinds(&fixture), [ActionKind::Post, ActionKind::Page]);
     let event = fixture.commit(&post[0]);
@@ -121,10 +121,10 @@ fn requests_and_queries_are_unanswered_until_their_response() {
 fn the_shown_room_follows_actions_and_is_repeated_after_ready() {
     let mut fixture = Fixture::new();
     let show = ClientEvent::Show(client::Show { rooms: vec![room()] });
-    assert!(!fixture.act(ActionKind::Typing).contains(&show));
+    assert!(!fixture.perform(ActionKind::Typing).contains(&show));
     fixture.core.shown = Some(1);
-    assert_eq!(fixture.act(ActionKind::Typing)[0], show);
-    assert!(!fixture.act(ActionKind::Typing).contains(&show));
+    assert_eq!(fixture.perform(ActionKind::Typing)[0], show);
+    assert!(!fixture.perform(ActionKind::Typing).contains(&show));
     for (level, expected) in [(4, vec![show]), (3, Vec::new())] {
         fixture.disconnect();
         assert_eq!(fixture.receive(ServerEvent::Ready(Ready { level, ..ready(1) })), expected);
@@ -149,12 +149,12 @@ fn only_an_sdk_user_sends_receipts_and_batches_read_markers() {
     fixture.receive(ServerEvent::Event(event));
     assert_eq!(fixture.core.due_us(), Some(fixture.now_us + 2_500_000));
     assert_eq!(markers_after(&mut fixture, 2_500_000), [ClientEvent::Delivered(client::Delivered { room: room(), seq: 3 })]);
-    assert!(fixture.act(ActionKind::Read).is_empty());
+    assert!(fixture.perform(ActionKind::Read).is_empty());
     assert!(matches!(markers_after(&mut fixture, 900_000)[..], [ClientEvent::Read(client::Read { seq: 3, ordinal: 2, .. })]));
 
-    assert_eq!(fixture.act(ActionKind::Typing).len(), 1);
-    assert!(fixture.act(ActionKind::Typing).is_empty());
-    let sent = fixture.act(ActionKind::Post);
+    assert_eq!(fixture.perform(ActionKind::Typing).len(), 1);
+    assert!(fixture.perform(ActionKind::Typing).is_empty());
+    let sent = fixture.perform(ActionKind::Post);
     assert_eq!(sent[0], ClientEvent::Typing(client::Typing { room: room(), on: false }));
     let own = fixture.commit(&sent[1]);
     fixture.receive(ServerEvent::Event(own));
@@ -175,9 +175,9 @@ fn a_user_pings_a_server_that_sends_no_heartbeats_and_leaves_a_silent_one() {
 #[test]
 fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
     let mut fixture = Fixture::new();
-    let sent = fixture.act(ActionKind::Post);
+    let sent = fixture.perform(ActionKind::Post);
     fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000, node: None }));
-    assert!(fixture.act(ActionKind::Post).is_empty());
+    assert!(fixture.perform(ActionKind::Post).is_empty());
     assert_eq!((fixture.core.awaits_response(), fixture.core.reconnect_delay()), (true, Some(Duration::ZERO)));
     fixture.commit(&sent[0]);
     fixture.receive(ok(&sent[0], 2));
@@ -203,7 +203,7 @@ fn the_node_that_reconnect_names_is_remembered_after_the_disconnect() {
 #[test]
 fn post_is_timed_from_its_scheduled_and_actual_send_time() {
     let mut fixture = Fixture::new();
-    let sent = fixture.act(ActionKind::Post);
+    let sent = fixture.perform(ActionKind::Post);
     let event = fixture.commit(&sent[0]);
     fixture.now_us += 10_000;
     fixture.receive(ServerEvent::Event(event));
@@ -219,7 +219,7 @@ fn post_is_timed_from_its_scheduled_and_actual_send_time() {
 #[test]
 fn unanswered_request_is_resent_verbatim_and_counted_once() {
     let mut fixture = Fixture::new();
-    let first = fixture.act(ActionKind::Post);
+    let first = fixture.perform(ActionKind::Post);
     fixture.disconnect();
     let (resume, resent) = fixture.connect();
     assert_eq!(resume, [Resume { room: room(), seq: 1 }]);
@@ -236,7 +236,7 @@ fn unanswered_request_is_resent_verbatim_and_counted_once() {
 #[test]
 fn own_event_after_a_disconnect_acknowledges_the_request() {
     let mut fixture = Fixture::new();
-    let sent = fixture.act(ActionKind::Post);
+    let sent = fixture.perform(ActionKind::Post);
     let event = fixture.commit(&sent[0]);
     fixture.disconnect();
     fixture.connect();
@@ -330,7 +330,7 @@ fn gap_is_filled_by_pages_and_the_last_completes_the_resume() {
 #[test]
 fn temporary_rejection_is_retried_and_a_permanent_one_is_counted() {
     let mut fixture = Fixture::new();
-    let sent = fixture.act(ActionKind::Post);
+    let sent = fixture.perform(ActionKind::Post);
     let refusal = |code, request: &ClientEvent| {
         let mut refusal = ErrorEvent::new(header(request).id, code);
         refusal.retry_after_ms = Some(20);
@@ -375,7 +375,7 @@ fn refused_page_leaves_no_timer_due_once_its_events_have_arrived() {
 #[test]
 fn repeated_refusals_back_off_beyond_the_nodes_hint() {
     let mut fixture = Fixture::new();
-    let mut sent = fixture.act(ActionKind::Post);
+    let mut sent = fixture.perform(ActionKind::Post);
     let delays_ms = [(); 6].map(|()| {
         fixture.receive(busy(request::parts(&sent[0]).unwrap().0.id, 5));
         let (due_us, mut fx) = (fixture.core.due_us().unwrap(), Effects::default());
@@ -389,7 +389,7 @@ fn repeated_refusals_back_off_beyond_the_nodes_hint() {
 #[test]
 fn refused_hello_delays_the_reconnect_even_with_pending_requests() {
     let mut fixture = Fixture::new();
-    fixture.act(ActionKind::Post);
+    fixture.perform(ActionKind::Post);
     fixture.disconnect();
     fixture.receive(busy(0, 3_000));
     assert_eq!(fixture.core.reconnect_delay(), Some(Duration::from_secs(3)));

@@ -24,7 +24,7 @@ pub enum ClusterAdminCommand {
         #[serde(default)]
         node: Option<u64>,
     },
-    /// `at_once` is the maximum number of concurrent slot moves. `None` restores the default.
+    /// `concurrent_moves` is the maximum number of concurrent slot moves. `None` restores the default.
     Rebalance {
         #[serde(rename = "at_once")]
         concurrent_moves: Option<u16>,

@@ -96,7 +96,7 @@ pub struct Resources {
     pub memory_bytes: Range,
 }
 
-/// The range of load that the measurements cover. `deliveries_most` is per second.
+/// The range of load that the measurements cover. `deliveries_max` is per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub struct Coverage {
     pub seconds: f64,

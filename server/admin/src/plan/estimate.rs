@@ -95,10 +95,10 @@ fn notes(load: Load, needs: &Resources, measured: &Measurements, coverage: &Cove
         notes.push(format!("extrapolated from {most} to {planned} connections per node; measure with `{MEASURE_COMMAND} --users N`"));
     }
     if (load.fan_out / coverage.fan_out).max(coverage.fan_out / load.fan_out) > EXTRAPOLATION_FACTOR {
-        let reach = number(coverage.fan_out);
+        let covered = number(coverage.fan_out);
         let planned = number(load.fan_out);
         let command = "hubbub-bench run SCENARIO --start --json run.json";
-        notes.push(format!("extrapolated from {reach} to {planned} recipients per message; measure rooms like yours with `{command}`"));
+        notes.push(format!("extrapolated from {covered} to {planned} recipients per message; measure rooms like yours with `{command}`"));
     }
     if measured.nodes == 1 && needs.nodes.likely > 1.0 {
         let command = "hubbub-bench run capacity --start --cluster --nodes 3 --duration 60s --json run.json";

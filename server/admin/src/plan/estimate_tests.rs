@@ -6,8 +6,8 @@ use crate::plan::core::{Interval, Machine, StoreUsage};
 const CONNECTIONS: f64 = 1_000.0;
 
 /// CPU cores in use. Batching makes deliveries cheaper under load.
-fn processors(messages: f64, reach: f64) -> f64 {
-    let deliveries = messages * reach;
+fn processors(messages: f64, fan_out: f64) -> f64 {
+    let deliveries = messages * fan_out;
     0.01 + messages * 30e-6 + deliveries * 6e-6 / (1.0 + deliveries / 40_000.0)
 }
 
@@ -15,15 +15,15 @@ fn memory_bytes(connections: f64) -> f64 {
     5e7 + connections * 20_000.0
 }
 
-/// Models a `hubbub-bench capacity` run with `reach` recipients per message. Each interval deviates by 3 %, in alternating directions.
-fn measured(reach: f64, connections: f64) -> Measurements {
+/// Models a `hubbub-bench capacity` run with `fan_out` recipients per message. Each interval deviates by 3 %, in alternating directions.
+fn measured(fan_out: f64, connections: f64) -> Measurements {
     let interval = |index: i32| {
         let (messages, noise) = (100.0 * 1.5f64.powi(index / 3), if index % 2 == 0 { 1.03 } else { 0.97 });
         Interval {
             seconds: 5.0,
-            cpu_s: processors(messages, reach) * 5.0 * noise,
+            cpu_s: processors(messages, fan_out) * 5.0 * noise,
             messages: messages * 5.0,
-            deliveries: messages * reach * 5.0,
+            deliveries: messages * fan_out * 5.0,
             connections,
             grown_bytes: memory_bytes(connections) - memory_bytes(0.0),
             ..Interval::default()

@@ -2,7 +2,7 @@
 //!
 //! One fan-out of a paced room can run in the background, one slice per iteration. The room's later output is held, and goes out with the
 //! remaining slices or the next tick. Work that would overtake the fan-out or move connections in the room's list waits for its end.
-//! Traces, and what one connection asked for, are parked until then, so that they hold up no other connection.
+//! Traces, and what one connection asked for, are deferred until then, so that they hold up no other connection.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ use super::work::Work;
 #[derive(Default)]
 pub(super) struct DeferredWork {
     work: VecDeque<Work>,
-    /// A restarted subscription is parked. It must precede the room's later output, which is therefore parked too.
+    /// A restarted subscription is deferred. It must precede the room's later output, which is therefore deferred too.
     holds_room: bool,
 }
 
@@ -39,7 +39,7 @@ impl IoWorker {
         }
         let is_paced = self.rooms.number(fan_out.room).is_some_and(|number| self.tick_ms(number).is_some());
         // Closed connections are freed only between fan-outs, so overlapping ones must not follow each other without end.
-        // The same goes for parked work.
+        // The same goes for deferred work.
         let is_awaited = !self.leaving.is_empty() || !self.deferred.is_empty();
         if is_paced && self.background.is_none() && fan_out.removed.is_none() && !is_awaited {
             self.background = Some(FanOut { is_in_background: true, ..fan_out });
@@ -87,7 +87,7 @@ impl IoWorker {
                 ) => holds_room && *room == busy,
                 _ => false,
             };
-            // A member's initial sync must not overtake its `Join`, so that cannot be parked.
+            // A member's initial sync must not overtake its `Join`, so that cannot be deferred.
             let is_blocked = holds_room && matches!(&work, Work::Command(WorkerCommand::Join { room, .. }) if *room == busy);
             if is_parked {
                 self.deferred.work.push_back(work);

@@ -40,8 +40,8 @@ pub async fn run(
     if author != who.user && !is_active_member(&http, author, room).await? {
         return private(Some(text));
     }
-    let act = RoomCommand::post(Message { text, thread, ..Message::default() });
-    let done = http.submit(author, room, Key::internal(id.to_string()), None, act).await?;
+    let post = RoomCommand::post(Message { text, thread, ..Message::default() });
+    let done = http.submit(author, room, Key::internal(id.to_string()), None, post).await?;
     Ok(Json(SlashCommandResult { text: None, seq: Some(done.committed.seq) }))
 }
 

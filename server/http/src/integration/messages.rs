@@ -41,8 +41,8 @@ pub async fn post_system(
 ) -> Result<Json<Committed>, Problem> {
     let SystemMessage { text, reply, thread, custom, silent } = body;
     refuse_call_record(custom.as_ref())?;
-    let act = RoomCommand::post(Message { text, reply, thread, custom, silent, ..Message::default() });
-    submit(&http, UserId::SYSTEM, room, &header, act).await
+    let command = RoomCommand::post(Message { text, reply, thread, custom, silent, ..Message::default() });
+    submit(&http, UserId::SYSTEM, room, &header, command).await
 }
 
 pub async fn edit(
@@ -54,16 +54,16 @@ pub async fn edit(
 ) -> Result<Json<Committed>, Problem> {
     let header = redacting(&http, UserId::SYSTEM, room, header, &body).await?;
     let (first, (last_key, last)) = edit_commands(target, header, body)?;
-    if let Some((key, act)) = first {
-        let _ = submit(&http, UserId::SYSTEM, room, &key, act).await?;
+    if let Some((key, command)) = first {
+        let _ = submit(&http, UserId::SYSTEM, room, &key, command).await?;
     }
     submit(&http, UserId::SYSTEM, room, &last_key, last).await
 }
 
-async fn submit(http: &Http, user: UserId, room: RoomId, key: &Key, act: RoomCommand) -> Result<Json<Committed>, Problem> {
+async fn submit(http: &Http, user: UserId, room: RoomId, key: &Key, command: RoomCommand) -> Result<Json<Committed>, Problem> {
     let node = &http.0.node;
-    let header = key.header(node, user, room, None, &act).await;
-    let (submission, response) = Submission::new(user, header, act);
+    let header = key.header(node, user, room, None, &command).await;
+    let (submission, response) = Submission::new(user, header, command);
     node.submit([submission]);
     Ok(Json(response.await?))
 }
