@@ -62,11 +62,6 @@ impl Stream {
         Ok(stream)
     }
 
-    /// Returns the TCP stream. Fails on a TLS connection.
-    pub(crate) fn into_plain(self) -> io::Result<TcpStream> {
-        if self.tls.is_some() { Err(io::Error::other("unexpected TLS connection")) } else { Ok(self.tcp) }
-    }
-
     /// Whether `try_write` accepted bytes that the kernel has not. If so, the caller must write again once writable, even with no data.
     pub(crate) fn has_pending_writes(&self) -> bool {
         self.tls.as_ref().is_some_and(|tls| lock(tls).wants_write())

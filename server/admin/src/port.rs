@@ -116,7 +116,7 @@ mod tests {
     #[tokio::test]
     async fn histograms_are_rendered_with_buckets() {
         let port = port();
-        metrics::histogram!("hubbub_test_wait_seconds").record(0.002);
+        ::metrics::histogram!("hubbub_test_wait_seconds").record(0.002);
         let (status, page) = get_path(&port, "/metrics").await;
         assert_eq!(status, StatusCode::OK);
         assert!(page.contains("hubbub_test_wait_seconds_bucket{le=\"0.0025\"} 1"), "{page}");

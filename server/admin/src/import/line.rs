@@ -14,11 +14,8 @@ pub struct RawLine {
 
 #[cfg(test)]
 mod tests {
-    use hubbub_telemetry::date_time;
-
     use features::transfer::read::time;
-
-    use super::*;
+    use hubbub_telemetry::date_time;
 
     #[test]
     fn written_times_read_back_to_the_millisecond() {
