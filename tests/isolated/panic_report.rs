@@ -24,5 +24,10 @@ async fn panic_is_reported_with_its_location_and_connection() {
     assert_eq!((&event["tags"]["connection"], &event["tags"]["node"]), (&"3.17.2".into(), &"1".into()));
     assert!(event["extra"]["place"].as_str().unwrap().contains("panic_report.rs"), "{event}");
     assert_eq!(origin_frame(&event)["filename"], "panic_report.rs", "{event}");
+
+    tracing::error!(worker = 3, reason = "the disk failed", user = "ada", "error injected by the test");
+    let event = collector.event();
+    assert_eq!(event["exception"]["values"][0]["value"], "the disk failed", "{event}");
+    assert_eq!(event["extra"], serde_json::json!({ "reason": "the disk failed", "worker": "3" }));
     server.node.stop().await.unwrap();
 }

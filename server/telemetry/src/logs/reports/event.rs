@@ -21,7 +21,7 @@ pub(crate) fn from_report(mut report: Report, node: Option<u64>) -> Event<'stati
     let location = if is_panic { field("place") } else { metadata.file().map(ToOwned::to_owned) };
     let exception = Exception {
         ty: if is_panic { "panic".to_owned() } else { message },
-        value: ["what", "error", "fatal", "why"].into_iter().find_map(field),
+        value: ["what", "error", "fatal", "reason"].into_iter().find_map(field),
         module: Some(metadata.target().to_owned()),
         stacktrace: stacktrace(&stack, location.as_deref()),
         mechanism: Some(Mechanism {

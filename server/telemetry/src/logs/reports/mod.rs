@@ -29,7 +29,7 @@ const QUEUED_MAX: usize = 64;
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(10);
 const FIELD_BYTES_MAX: usize = 4_096;
-const FIELDS: [&str; 12] = [MESSAGE, "error", "fatal", "why", "what", "place", "lot", "slot", "epoch", "node", "status", "file"];
+const FIELDS: [&str; 12] = [MESSAGE, "error", "fatal", "reason", "what", "place", "worker", "slot", "epoch", "node", "status", "file"];
 
 /// This node's ID in the cluster. Unset until the node has joined.
 static NODE: OnceLock<u64> = OnceLock::new();
