@@ -39,7 +39,6 @@ pub mod workspaces;
 use futures_util::FutureExt;
 pub use platform::cmid::derive_cmid;
 pub use platform::host::{Caller, Host, Listing, RoomService, now_ms};
-pub use platform::lifecycle as personal;
 pub use platform::{feed, jobs, outbound, task};
 
 /// Starts the background work that needs no configuration. It stops when the returned tasks are dropped.

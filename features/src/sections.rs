@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::Host;
 use crate::integrations::validate::require;
-use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::rows;
 
 const SECTIONS_MAX: usize = 100;

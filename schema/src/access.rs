@@ -41,7 +41,7 @@ pub struct ViewerBudget {
     pub bytes_per_second: u32,
 }
 
-/// The settings that are saved with a [`RoomAccess`], which cannot gain fields.
+/// The settings that are saved with a [`RoomAccess`], in a row of their own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ViewerSettings {

@@ -10,7 +10,7 @@ use crate::support::auth::{PASSWORD, TestAuth, code, origin};
 
 const NEW_PASSWORD: &str = "another long password";
 
-/// Rewrites a row as its released type, which drops the grant.
+/// Rewrites a row as an older release would, which drops the grant.
 async fn downgrade<R: Record>(node: &TestAuth, key: schema::record::Key) {
     let (row, _) = node.records.fetch::<R>(key).await.unwrap().unwrap();
     node.records.store(&row, Expect::Any).await.unwrap();

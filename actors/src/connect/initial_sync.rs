@@ -16,7 +16,7 @@ use futures_util::future::{poll_immediate, try_join, try_join_all};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::client::Resume;
 use schema::error::RequestError;
-use schema::peer::{PeerMessage, PeerRequest};
+use schema::peer::{PeerMessage, PeerRequest, SessionRoom};
 use schema::server::{Behind, ClientLimits, Gap, Ready, RoomState};
 use schema::timing::Backoff;
 use schema::{ConnectionId, ErrorCode, Event, RoomId, ServerEvent, UserId, limits};
@@ -32,7 +32,7 @@ use crate::delivery::subscribers::{DeferredRoom, Fetch, PreparedJoins, Scope, Wa
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::history::{Confirmation, Reader, View, empty_if_damaged, room_state};
 use crate::limits::RETRY_NODE_MS;
-use crate::session::core::{Core, Loaded, SessionRoom};
+use crate::session::core::{Core, Loaded};
 use crate::session::{Attachment, SessionMessage, load};
 use crate::telemetry::metrics::{Resumed, metrics};
 

@@ -110,8 +110,14 @@ async fn serve_joins(ctx: &Inbound, caller: (NodeId, u64), deadline: Instant, re
     PeerResponse::Join { rooms }
 }
 
-async fn serve_tail_and_head(ctx: &Inbound, (room, after): (RoomId, u64), messages: Range<u64>, table: u64, sure: bool) -> PeerResponse {
-    let confirmation = if sure { Confirmation::Now } else { Confirmation::Recent };
+async fn serve_tail_and_head(
+    ctx: &Inbound,
+    (room, after): (RoomId, u64),
+    messages: Range<u64>,
+    table: u64,
+    must_confirm: bool,
+) -> PeerResponse {
+    let confirmation = if must_confirm { Confirmation::Now } else { Confirmation::Recent };
     let mut page = serve_excerpt(&ctx.reader, (room, after), messages, table, confirmation).await;
     if let PeerResponse::Tail { head, .. } = &mut page {
         *head =

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use schema::peer::PeerMessage;
+use schema::peer::{PeerMessage, SessionRoom};
 use schema::server::Done;
 use schema::{ConnectionId, Role, RoomId, ServerEvent, UserId};
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
 use super::CacheGeneration;
-use super::core::{Attachment, Core, Effect, Input, SessionRoom};
+use super::core::{Attachment, Core, Effect, Input};
 use super::load;
 use super::pending_response::PendingResponse;
 use super::unsaved::Unsaved;

@@ -5,16 +5,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use schema::client::Status;
 use schema::draft::Precondition;
 use schema::error::{ErrorEvent, RequestError};
-use schema::peer::SessionSnapshot;
+use schema::peer::{DraftState, ReadMarker, SessionRoom, SessionSnapshot, UserState};
 use schema::server::{Done, Draft, Notify, Read, ReadMark};
 use schema::{ConnectionId, ErrorCode, Role, RoomId, ServerEvent, UserId, limits};
 
 pub use super::connections::Attachment;
 use super::connections::Connections;
-use super::markers::ReadMarker;
 use super::presence::PresenceState;
 use super::replay::RecentMentions;
-pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{ReadChange, Rooms};
 
 pub(crate) fn beyond_head_error() -> RequestError {

@@ -4,14 +4,13 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use schema::peer::{RoomUpdates, SessionSnapshot};
+use schema::peer::{DraftState, ReadMarker, RoomUpdates, SessionSnapshot, UserState};
 use schema::record::{ChosenStatus, DraftRow, Marker, MentionRow};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Error, Range, Row, Write};
 
-use super::core::{DraftState, Loaded, UserState};
-use super::markers::ReadMarker;
+use super::core::Loaded;
 use crate::history::{ROOMS_PAGE, room_list, rooms_in, with_remaining_rows};
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;

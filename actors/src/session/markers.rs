@@ -3,8 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use schema::RoomId;
-
-pub use schema::peer::ReadMarker;
+use schema::peer::ReadMarker;
 
 #[derive(Debug, Default)]
 pub struct Markers {

@@ -4,12 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use schema::client::Status;
-use schema::peer::{RoomUpdates, SessionSnapshot};
+use schema::peer::{DraftState, ReadMarker, RoomUpdates, SessionRoom, SessionSnapshot, UserState};
 use schema::{Role, RoomId};
 
-use super::markers::{Markers, ReadMarker};
-
-pub use schema::peer::{DraftState, SessionRoom, UserState};
+use super::markers::Markers;
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct ReadChange {

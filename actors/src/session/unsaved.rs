@@ -3,11 +3,10 @@
 use std::collections::HashMap;
 
 use schema::client::Status;
+use schema::peer::DraftState;
 use schema::record::{ChosenStatus, DraftRow, Key};
 use schema::{RoomId, UserId};
 use store::{Records, Write};
-
-use super::core::DraftState;
 
 /// One user's pending writes. Timestamps are the times of the changes, in milliseconds since the Unix epoch.
 #[derive(Debug, Default)]

@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::Assistant;
 use crate::integrations::validate;
-use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
 use crate::{Host, derive_cmid};
 

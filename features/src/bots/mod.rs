@@ -14,7 +14,7 @@ use serde_json::Value;
 use store::{Expect, Records, RecordsExt};
 
 use crate::integrations::{Registry, validate};
-use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
 use crate::privacy::hand_over;
 

@@ -5,6 +5,7 @@ use schema::error::RequestError;
 use serde_json::Value;
 
 use crate::platform::text;
+use crate::platform::text::unescape_slack;
 use crate::transfer::read::blocks::Converter;
 use crate::transfer::read::markup;
 
@@ -18,7 +19,7 @@ pub fn message_text(body: &[u8]) -> Result<String, RequestError> {
     let convert = |text: &str| {
         // The zero-width space keeps text that the sender escaped from becoming a mention.
         let text = text.replace("&lt;@", "&lt;\u{200b}@");
-        if payload["mrkdwn"] == false { markup::slack_unescape(&text) } else { markup::slack(&text, &|_| None) }
+        if payload["mrkdwn"] == false { unescape_slack(&text) } else { markup::slack(&text, &|_| None) }
     };
     let text = Converter { markup: &convert }.message(payload["text"].as_str().unwrap_or_default(), &payload, false).replace('\0', "");
     if text.trim().is_empty() {

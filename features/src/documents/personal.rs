@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::protocol::Command;
 use super::storage::{Stored, blocking};
 use super::{Documents, catalog};
-use crate::personal::{BoxFuture, RoomData};
+use crate::platform::lifecycle::{BoxFuture, RoomData};
 
 impl Documents {
     /// Omits the text and titles of others, because the user may have left the room.

@@ -5,7 +5,7 @@ use schema::record::{KeyAccount, KeyLogId, RevealedTexts, VerifiedUsers};
 use serde_json::{Value, json};
 
 use super::{KeyServer, backup};
-use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::rows;
 
 impl PersonalData for KeyServer {

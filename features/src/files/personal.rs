@@ -6,7 +6,7 @@ use schema::{FileId, RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::{Files, is_archive};
-use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData, RoomData};
 
 impl Files {
     /// The user's finished files and pictures, oldest first, without export archives.

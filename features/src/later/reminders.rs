@@ -13,7 +13,7 @@ use super::timer;
 use crate::Host;
 use crate::jobs::{self, Handler, Job};
 use crate::notify::Notifier;
-use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::{current, rows};
 
 const SIGNAL: &str = "reminders";

@@ -14,8 +14,8 @@ use tokio::sync::Mutex;
 
 use super::{deliver, timer};
 use crate::files::Files;
-use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::host::validate_content;
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::{credentials, rows};
 use crate::webhooks::BeforeSend;
 use crate::{Host, jobs, now_ms};

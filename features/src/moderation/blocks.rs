@@ -12,8 +12,8 @@ use uuid::Uuid;
 
 use super::requests::COMMIT_TIMEOUT_MS;
 use crate::integrations::validate;
-use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::cache::{Cache, Source};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::rows;
 use crate::{Host, now_ms};
 

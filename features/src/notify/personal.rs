@@ -7,7 +7,7 @@ use store::Write;
 
 use super::{Notifier, expiry};
 use crate::now_ms;
-use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 
 impl PersonalData for Notifier {
     fn name(&self) -> &'static str {

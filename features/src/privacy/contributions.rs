@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::index;
 use crate::Host;
 use crate::documents::Documents;
-use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData, RoomData};
 
 pub struct DocumentData {
     pub host: Host,

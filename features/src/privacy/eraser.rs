@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::erasures::Task;
 use super::{Erasures, Ledger, LedgerEntry, index, leave};
 use crate::jobs::{self, Handler, Job};
-use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::{quota, rows};
 use crate::{Host, derive_cmid, now_ms};
 

@@ -20,7 +20,7 @@ use super::export_content::{Content, Progress, add_json};
 use super::{archive, index, is_erased};
 use crate::files::Files;
 use crate::jobs::{self, Handler, Job, Queue};
-use crate::personal::PersonalData;
+use crate::platform::lifecycle::PersonalData;
 use crate::platform::rows;
 use crate::platform::zip::ZipStream;
 use crate::{Host, now_ms};

@@ -30,8 +30,8 @@ pub use self::find::{Found, Request};
 use self::progress::Progress;
 pub use self::relevance::Rank;
 use crate::Host;
-use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::fault::Fault;
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::shares::FairSemaphore;
 
 /// Further searches wait, so that they cannot take all CPU time or store calls from chat.

@@ -12,7 +12,7 @@ use uuid::Version;
 
 use super::labels::normalize_labels;
 use crate::Host;
-use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
 
 /// Tells a room's members that its custom data or labels have changed.

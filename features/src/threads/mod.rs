@@ -23,7 +23,7 @@ pub use self::following::followers;
 pub(crate) use self::list::mark_room_read;
 pub use self::list::read_seq;
 use crate::Host;
-use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::lifecycle::{BoxFuture, PersonalData};
 
 /// Public methods check the user's permissions.
 #[derive(Clone)]

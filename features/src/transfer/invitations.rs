@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::Transfers;
 use crate::notify::{ClaimDelivery, Notifier};
-use crate::personal::PersonalData;
+use crate::platform::lifecycle::PersonalData;
 use crate::platform::rows;
 use crate::{derive_cmid, now_ms};
 

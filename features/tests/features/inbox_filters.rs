@@ -2,7 +2,7 @@
 
 use actors::node::InboxQuery;
 use features::inbox::{HiddenRooms, Selection, stored_room_data};
-use features::personal::PersonalData;
+use features::platform::lifecycle::PersonalData;
 use features::sections::Sections;
 use features::server_api::AppData;
 use schema::id::SectionId;

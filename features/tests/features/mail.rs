@@ -6,7 +6,7 @@ use std::sync::{Arc, mpsc};
 
 use features::mail::{Email, Mailer};
 use features::now_ms;
-use features::personal::PersonalData;
+use features::platform::lifecycle::PersonalData;
 use schema::record::{JobIndex, JobRow, PasswordReset, Record, User};
 use schema::rest::PasswordResetCode;
 use schema::{SlotId, UserId};

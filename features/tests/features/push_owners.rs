@@ -6,7 +6,7 @@ use aws_lc_rs::agreement::{ECDH_P256, PrivateKey};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::notify::Notifier;
-use features::personal::PersonalData;
+use features::platform::lifecycle::PersonalData;
 use schema::record::{Login, NotifyAccount, PushBackfill, PushClaim, PushDevice, Table};
 use schema::rest::PushProvider;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};

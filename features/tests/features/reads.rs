@@ -8,7 +8,7 @@ use features::feed;
 use features::inbox::{Viewer, participants_for};
 use features::integrations::Registry;
 use features::moderation::Moderation;
-use features::personal::BoxFuture;
+use features::platform::lifecycle::BoxFuture;
 use features::privacy::{Accounts, Eraser, Erasures, Indexer, Ledger};
 use features::retention::Retention;
 use features::tenants::issuer_in;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use features::feed;
-use features::personal::PersonalData;
+use features::platform::lifecycle::PersonalData;
 use features::threads::Threads;
 use schema::record::{Table, ThreadRow, ThreadUpdate};
 use schema::{RoomId, UserId};

@@ -2,7 +2,7 @@
 
 use features::Host;
 use features::moderation::{Moderation, SERVER};
-use features::personal::RoomData;
+use features::platform::lifecycle::RoomData;
 use features::server_api::{AppData, ServerRooms};
 use schema::access::{RoomAccess, ViewerBudget, ViewerPolicy, ViewerSettings};
 use schema::client::RoomCommand;

@@ -51,7 +51,7 @@ impl ActionKind {
     }
 }
 
-/// What is timed for standing viewers. `ActionKind` is released and cannot gain variants.
+/// What is timed for standing viewers.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ViewerAction {
     Deliver,

@@ -54,7 +54,6 @@ response_bodies! {
     SearchResults {
         /// Newest first, unless `sort` is `relevance`.
         messages: Vec<SearchHit>,
-        #[cfg_attr(feature = "generate", schemars(with = "Vec<super::Profile>"))]
         users: Vec<Profile>,
         rooms: Vec<SearchRoom>,
         backend: SearchBackend,

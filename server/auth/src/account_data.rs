@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use features::personal::{BoxFuture, PersonalData};
+use features::platform::lifecycle::{BoxFuture, PersonalData};
 use schema::{DeviceId, LoginId, UserId};
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use features::Host;
 use features::outbound::Outbound;
-use features::personal::{PersonalData, RoomData};
+use features::platform::lifecycle::{PersonalData, RoomData};
 use hubbub_config::Config;
 use hubbub_telemetry::health::Health;
 use sha2::{Digest, Sha256};

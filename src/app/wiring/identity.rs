@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use features::Host;
 use features::moderation::Moderation;
-use features::personal::{BoxFuture, PersonalData};
+use features::platform::lifecycle::{BoxFuture, PersonalData};
 use hubbub_auth::issuer::{JwtIssuers, OidcProviders};
 use hubbub_auth::{Accounts, Auth, LinkData, SignIn};
 use schema::UserId;

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::coverage::covers;
 use super::json::{first_text, list, text};
 use super::markup::{self, join, link, quote};
+use crate::platform::text::unescape_slack;
 
 /// Where blocks and elements without a rule of their own, future ones included, keep their content.
 const CHILDREN: [&str; 16] = [
@@ -107,14 +108,14 @@ impl Converter<'_> {
         match text(&block["type"]) {
             "divider" => "---".into(),
             "header" => styled(&self.block(&block["text"]), "**"),
-            "plain_text" | "raw_text" => literal(&markup::slack_unescape(text(&block["text"]))),
+            "plain_text" | "raw_text" => literal(&unescape_slack(text(&block["text"]))),
             "markdown" => markup::markdown(text(&block["text"]), &|_| None),
             "context" | "actions" => self.each(elements, " · "),
             "rich_text_section" => spans(),
             "rich_text_quote" => quote(&spans()),
             "rich_text_preformatted" => {
                 let code = |span: &Value| match text(&span["text"]) {
-                    "" => markup::slack_unescape(text(&span["url"])),
+                    "" => unescape_slack(text(&span["url"])),
                     code => code.to_owned(),
                 };
                 format!("```\n{}\n```", list(elements).iter().map(code).collect::<String>())

@@ -1,7 +1,7 @@
 //! Pure. Converts each source's markup to the dialect of `docs/use/formatting.md`.
 
 pub use super::emoji::emoji;
-pub use crate::platform::text::unescape_slack as slack_unescape;
+use crate::platform::text::unescape_slack;
 
 use std::sync::LazyLock;
 
@@ -16,7 +16,7 @@ fn pattern(alternatives: &str) -> Regex {
 
 /// `channel` returns the name of a channel id.
 pub fn slack(text: &str, channel: &dyn Fn(&str) -> Option<String>) -> String {
-    slack_unescape(&slack_spans(text, channel))
+    unescape_slack(&slack_spans(text, channel))
 }
 
 fn slack_spans(text: &str, channel: &dyn Fn(&str) -> Option<String>) -> String {
@@ -141,7 +141,7 @@ pub(super) fn link(label: &str, url: &str) -> String {
     if url.trim().is_empty() {
         return label.to_owned();
     }
-    let unescaped = slack_unescape(url);
+    let unescaped = unescape_slack(url);
     let target = unescaped.trim().replace(' ', "%20").replace('(', "%28").replace(')', "%29").replace('<', "%3C").replace('>', "%3E");
     let is_linkable = ["http://", "https://", "mailto:"].iter().any(|scheme| target.starts_with(scheme));
     match label {

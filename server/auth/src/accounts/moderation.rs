@@ -1,6 +1,6 @@
 //! Applies content rules to the names of new accounts and to names from issuers, and lets moderators clear a profile.
 
-use features::personal::RoomData;
+use features::platform::lifecycle::RoomData;
 use schema::rest::ChangeProfile;
 use schema::{ErrorCode, RoomId, UserId};
 

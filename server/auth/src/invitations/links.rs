@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use features::personal::{BoxFuture, RoomData};
 use features::platform::credentials::code_grant;
+use features::platform::lifecycle::{BoxFuture, RoomData};
 use features::platform::rows;
 use schema::record::{Basis, Ceiling, Grant, Granted, InviteLink, Issuer, Record};
 use schema::rest::{CreateWorkspaceInvite, SignUpMode};
