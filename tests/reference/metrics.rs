@@ -15,6 +15,7 @@ curl http://127.0.0.1:9090/metrics
 
 Nodes and store processes serve Prometheus metrics on their admin port, along with the standard `process_*` metrics.
 A process exports only the metrics of the components it uses. For dashboards and alerts, see [Monitoring](../operate/monitoring.md).
+The label `lot` is the number of an I/O worker, and `why` is a reason.
 
 ";
 
