@@ -30,8 +30,12 @@ test('a disabled colleague is marked, is not suggested and cannot be written to,
   const direct = await api.room(admin, 'direct', {}, [cat]);
   await api.post(cat, direct, 'Goodbye');
   await tab.enter(direct);
+  const cats = await Tab.signedIn(browser, node.url, cat);
+  await header().locator('[data-status="online"]').waitFor();
   await setDisabled(true);
   await header().getByText('Deactivated').waitFor();
+  expect(await header().locator('[data-status="online"]').count()).toBe(0);
+  await cats.close();
   await sees(tab, 'This account is deactivated');
   expect([await tab.composer.count(), await button(tab, 'Call').count()]).toEqual([0, 0]);
   await picture(tab, 'departed-direct');

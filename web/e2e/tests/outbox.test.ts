@@ -277,6 +277,28 @@ test('a queued message is edited in place, apart from the draft, and Escape leav
   await eventually(texts).toEqual(['Agenda', 'First stop the server', 'Then copy the disk']);
 });
 
+test('deleting a queued message ends its edit, and brings the draft back', async () => {
+  const { tab, disconnect } = await start();
+  await disconnect();
+  await tab.say('Wrong room');
+  await tab.composer.fill('Half a thought');
+  await tab.message('Wrong room').getByRole('button', { name: 'Edit' }).click();
+  await eventually(() => tab.composer.inputValue()).toBe('Wrong room');
+  await tab.message('Wrong room').getByRole('button', { name: 'Delete' }).click();
+  await eventually(() => tab.composer.inputValue()).toBe('Half a thought');
+});
+
+test('a command that posts does not overtake a queued file', async () => {
+  const { tab, disconnect, reconnect, texts } = await start();
+  await disconnect();
+  await sendFile(tab, 'The plan');
+  await tab.say('/shrug It may change');
+  await tab.page.getByRole('status').filter({ hasText: '/shrug' }).waitFor();
+  await reconnect();
+  await eventually(texts).toEqual(['Agenda', 'The plan', expect.stringContaining('It may change')]);
+  await eventually(() => tab.composer.inputValue()).toBe('');
+});
+
 test('a refused caption is corrected, and keeps its file', async () => {
   const { tab, texts } = await start();
   const rules = [{ name: 'Words', kind: 'words', action: 'block', values: ['darn'] }];

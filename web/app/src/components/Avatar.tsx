@@ -3,7 +3,7 @@
 import type { Status } from '@hubbub/sdk';
 import { hueOf, initials, isUnnamedGroup } from '../model/names';
 import { useApp } from '../model/state';
-import { useHere, usePerson } from '../model/use';
+import { useHere, useIsDisabled, usePerson } from '../model/use';
 import { wrapped } from '../shell/registry';
 import { countOf, say } from '../words';
 
@@ -37,5 +37,7 @@ export function Dot({ status, className = '' }: { status: Status; className?: st
 
 export function LiveDot({ id, className }: { id: string; className?: string }) {
   const here = useHere(id);
-  return <Dot status={here?.status ?? 'offline'} className={className} />;
+  // Presence outlasts the end of a connection for a while.
+  const isDisabled = useIsDisabled(id);
+  return <Dot status={(!isDisabled && here?.status) || 'offline'} className={className} />;
 }

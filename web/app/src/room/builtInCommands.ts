@@ -11,6 +11,8 @@ const INVITED_MAX = 10;
 
 export interface Command extends SlashCommand {
   causes?: Causes;
+  /** It posts a message as the user. */
+  posts?: boolean;
   prepare?: (text: string, people: People) => Promise<string>;
   /** Replaces the request to the commands route, whose reply to a refusal is English text without a code. */
   summarize?: (ask: Ask, room: RoomId, request: StartSummary) => Promise<unknown>;
@@ -23,9 +25,10 @@ export function extend(command: SlashCommand): Command {
     const causes = { forbidden: t('summarize.off'), bad_request: t('summarize.empty'), rate_limited: t('summarize.limit') };
     return { ...command, description: t(name), causes, summarize: (ask, room, request) => new AssistantApi(ask).summarize(room, request) };
   }
+  if (name === 'shrug') return { ...command, posts: true };
   if ((name !== 'me' && name !== 'invite') || description !== t.catalogues.en[name]) return command;
   const translated = { name, description: t(name), usage: t(`${name}.usage`) };
-  if (name === 'me') return { ...translated, causes: { bad_request: t('me.empty') } };
+  if (name === 'me') return { ...translated, posts: true, causes: { bad_request: t('me.empty') } };
   return { ...translated, causes: { not_found: peopleText('absent.outside') }, prepare: withMentions };
 }
 

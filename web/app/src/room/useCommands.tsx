@@ -1,7 +1,16 @@
 // Slash commands in the composer. Text that names no command, such as a path, is sent as a message.
 // This is part of the first load, so it calls the two routes without the SDK's integration classes.
 
-import { uuidv7, type Ask, type RoomId, type SlashCommand, type SlashCommandResult, type SlashCommands, type Thread } from '@hubbub/sdk';
+import {
+  uuidv7,
+  type Ask,
+  type Client,
+  type RoomId,
+  type SlashCommand,
+  type SlashCommandResult,
+  type SlashCommands,
+  type Thread,
+} from '@hubbub/sdk';
 import { useCallback, useEffect, useRef, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { Text } from '../markdown/Text';
@@ -32,6 +41,21 @@ async function fetchCommands(ask: Ask): Promise<SlashCommand[]> {
 
 const mayBeCommand = (name: string): boolean => localStorage.getItem(NAMES_ITEM)?.split(' ').includes(name) ?? true;
 
+/** As long as a small upload holds back ordinary text. */
+const EARLIER_POSTS_MS = 60_000;
+
+/** A command does not pass through the outbox, so its message would overtake those that wait there. */
+async function afterEarlierPosts(client: Client, room: RoomId, root: number | undefined, signal: AbortSignal): Promise<void> {
+  const earlier = client.outbox.entries.filter(
+    (entry) => entry.room === room && 'post' in entry.act && entry.act.post.thread?.root === root,
+  );
+  await new Promise((resolve) => {
+    void Promise.allSettled(earlier.map((entry) => client.stored(entry))).then(resolve);
+    setTimeout(resolve, signal.aborted ? 0 : EARLIER_POSTS_MS);
+    signal.addEventListener('abort', resolve, { once: true });
+  });
+}
+
 /** `active`: the composer holds a new message that starts with a slash. `newFrom`: the seq at the "New" line. */
 export function useCommands(room: RoomId, thread: Thread | undefined, active: boolean, newFrom: number | null): Commands {
   const { client, people } = useEngine();
@@ -39,6 +63,12 @@ export function useCommands(room: RoomId, thread: Thread | undefined, active: bo
   const [list, setList] = useState<Command[] | null>(null);
   const [notice, setNotice] = useState('');
   const attempt = useRef({ text: '', key: '', running: false });
+  // A command stops waiting when its composer closes. Its text would otherwise stay in the draft, and could be sent twice.
+  const open = useRef(new AbortController());
+  useEffect(() => {
+    const controller = (open.current = new AbortController());
+    return () => controller.abort();
+  }, []);
   const load = useCallback(
     () => fetchCommands(ask).then(async (commands) => commands.map((await import('./builtInCommands')).extend)),
     [ask],
@@ -64,6 +94,7 @@ export function useCommands(room: RoomId, thread: Thread | undefined, active: bo
       known = (list ?? (await load())).find((each) => each.name === command);
       if (!known) return onUnknown();
       setNotice(t('running', { command }));
+      if (known.posts) await afterEarlierPosts(client, room, thread?.root, open.current.signal);
       const body = { command, text: (await known.prepare?.(rest ?? '', people)) ?? rest, thread };
       // Opening the room has already moved the read marker past the messages that the user wants summarized.
       const from = Number(/\bfrom:(\d+)/.exec(rest ?? '')?.[1]) || (newFrom ?? undefined);

@@ -23,7 +23,7 @@ function editInProgress(composer: string): Mode {
 }
 
 export function useMode(room: string): { mode: Mode; start: (mode: NonNullable<Mode>) => void; finish: () => void } {
-  const { drafts } = useEngine();
+  const { client, drafts } = useEngine();
   const [mode, setMode] = useState<Mode>(() => editInProgress(room) ?? stored()[room] ?? null);
   const start = useCallback(
     (next: Mode): void => {
@@ -36,6 +36,11 @@ export function useMode(room: string): { mode: Mode; start: (mode: NonNullable<M
     if (mode?.kind === 'edit') drafts.set(editKey(room, mode.target), '');
     start(mode?.kind === 'edit' ? (stored()[room] ?? null) : null);
   }, [drafts, mode, room, start]);
+  // Deleting or retrying an unsent message leaves nothing under its cmid to edit.
+  useEffect(
+    () => client.outbox.on('withdrawn', (cmid) => mode?.kind === 'edit' && mode.target === cmid && finish()),
+    [client, mode, finish],
+  );
   // Another tab has finished the edit or the reply. Otherwise the next message here would overwrite or quote the old one.
   useEffect(() => {
     if (!mode) return undefined;
