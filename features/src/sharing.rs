@@ -81,19 +81,24 @@ impl Sharing {
         self.host.authorize(user, room, Action::Read).await?;
         if let Some((forwarder, original)) = forward::original_of(&self.host, room, seq).await?
             && self.refusal(forwarder, room, &original).await?.is_none()
-            && !(original.user == forwarder && self.has_forbidden_edit(room, seq, &original).await?)
+            && !self.has_forbidden_edit(forwarder, room, seq, &original).await?
         {
             return Ok(ForwardedMessage { files: self.files.attached_to(&original).await?, message: Some(original) });
         }
         Ok(ForwardedMessage { message: None, files: Vec::new() })
     }
 
-    /// Whether the original changed after the forward at `seq`, and its author may not edit messages in the forward's room.
-    async fn has_forbidden_edit(&self, room: RoomId, seq: u64, original: &CurrentMessage) -> Result<bool, RequestError> {
-        match self.host.authorize(original.user, room, Action::EditMessage { own: true }).await {
-            Ok(()) | Err(ErrorCode::Archived) => return Ok(false),
-            Err(code) if code.is_temporary() => return Err(code.into()),
-            Err(_) => {}
+    /// Whether the original changed after the forward at `seq`, and its author may not change what the forward's room shows.
+    async fn has_forbidden_edit(&self, forwarder: UserId, room: RoomId, seq: u64, original: &CurrentMessage) -> Result<bool, RequestError> {
+        if original.user == forwarder {
+            match self.host.authorize(original.user, room, Action::EditMessage { own: true }).await {
+                Ok(()) | Err(ErrorCode::Archived) => return Ok(false),
+                Err(code) if code.is_temporary() => return Err(code.into()),
+                Err(_) => {}
+            }
+        } else if self.moderation.settings.posting_status(room, original.user).await?.sanction.is_none() {
+            // Another author need not be a member of the room, so only a sanction counts.
+            return Ok(false);
         }
         let Some(edit) = self.host.last_change_unchecked(original.room, original.seq).await? else { return Ok(false) };
         Ok(self.host.event_unchecked(room, seq).await?.is_none_or(|event| edit.at >= event.at))

@@ -1,4 +1,4 @@
-// A user who forwards their own message controls the original, and must not evade moderation through it.
+// The author of a forwarded message controls the original, and must not evade moderation through it.
 
 import type { ForwardedMessage, Landed } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -28,6 +28,25 @@ test.each(['timeout', 'ban'] as const)('after a %s, editing the original puts no
   expect(await shown()).toBe('first');
   await ben.ask(`PATCH ${original}`, { text: 'second' });
   expect(await shown()).toBeUndefined();
+});
+
+test.each(['timeout', 'ban'] as const)("a %s also hides the author's edit from another user's forward", async (kind) => {
+  const [{ workspace, channel }, room] = [await team(ann, ben), await ben.create('group', [ann])];
+  const seq = await ben.post(room, 'first');
+  const at = (await ann.ask<Landed>(`POST /rooms/${channel}/forwards`, { room, seq, text: 'look' })).seq;
+  const shown = async () => (await ann.ask<ForwardedMessage>(`GET /rooms/${channel}/forwards/${at}`)).message?.text;
+  await ann.sanction(workspace, ben, kind);
+  expect(await shown()).toBe('first');
+  await ben.ask(`PATCH /rooms/${room}/messages/${seq}`, { text: 'second' });
+  expect(await shown()).toBeUndefined();
+});
+
+test('an edit by an author outside the room shows', async () => {
+  const [{ channel }, room] = [await team(ann), await ben.create('group', [ann])];
+  const seq = await ben.post(room, 'first');
+  const at = (await ann.ask<Landed>(`POST /rooms/${channel}/forwards`, { room, seq, text: 'look' })).seq;
+  await ben.ask(`PATCH /rooms/${room}/messages/${seq}`, { text: 'second' });
+  expect((await ann.ask<ForwardedMessage>(`GET /rooms/${channel}/forwards/${at}`)).message?.text).toBe('second');
 });
 
 test('without a sanction the edit shows, also once the room is archived', async () => {
