@@ -107,16 +107,19 @@ impl Actor {
     async fn edit(&mut self, jobs: Vec<Job>) -> Result<(), RequestError> {
         let mut edits = Vec::new();
         let mut replies = Vec::<(usize, Reply)>::new();
+        let mut has_space = false;
         for Job { session, op, reply, .. } in jobs {
             let Operation::Edit(edit) = op else { continue };
             match self.sessions.receive(session, &edit) {
                 Ok(Some(bytes)) => match TextUpdate::parse(&bytes) {
                     Some(update) => match self.writer.usage.admit_change(session.0).await {
-                        Ok(()) => {
+                        Err(error) if error.code != ErrorCode::QuotaExceeded || !update.items.is_empty() => self.respond(reply, Err(error)),
+                        // A user over their quota may still delete text.
+                        admitted => {
+                            has_space |= admitted.is_ok();
                             edits.push((session.0, update));
                             replies.push((bytes.len(), reply));
                         }
-                        refused => self.respond(reply, refused),
                     },
                     None => self.respond(reply, Err(malformed())),
                 },
@@ -126,7 +129,7 @@ impl Actor {
         if edits.is_empty() {
             return Ok(());
         }
-        match self.writer.edit(edits).await {
+        match self.writer.edit(edits, has_space).await {
             Ok(results) => {
                 replies.into_iter().zip(results).for_each(|((_, reply), result)| self.respond(reply, result));
                 self.publish().await

@@ -30,6 +30,9 @@ const VERSION_EVERY_MS: u64 = 10 * 60_000;
 /// A version is saved before a deletion of this many characters.
 const LARGE_DELETION: usize = 200;
 const VERSION_EDITORS_MAX: usize = 20;
+/// The log's `edited_since` while the only changes since the last version are deletions by users over their quota. That version has all of
+/// the text, and saving more would let them store without bound.
+const ONLY_SHORTENED: u64 = 1;
 
 /// A change that is in the replica, but not yet in the store.
 struct Applied {
@@ -77,14 +80,16 @@ impl Writer {
     }
 
     /// Commits the valid updates with one write. Returns a result for each; a refused update changes nothing.
-    pub async fn edit(&mut self, edits: Vec<(UserId, TextUpdate)>) -> Result<Results, RequestError> {
+    ///
+    /// If none of the users `has_space`, the updates must only delete.
+    pub async fn edit(&mut self, edits: Vec<(UserId, TextUpdate)>, has_space: bool) -> Result<Results, RequestError> {
         let deletes_much = edits.iter().any(|(_, update)| update.deleted_length() >= LARGE_DELETION);
         if deletes_much || now_ms() >= self.log.edited_since + VERSION_EVERY_MS {
             self.save_version(false).await?;
         }
         let (results, applied) = self.with(move |replica| apply_edits(replica, edits)).await?;
         if !applied.is_empty() {
-            self.commit(applied).await?;
+            self.commit(applied, has_space).await?;
         }
         Ok(results)
     }
@@ -96,7 +101,7 @@ impl Writer {
             Ok(Applied { user, update: replica.apply(&update, &authors)?, authors })
         };
         let applied = self.with(replace).await?;
-        self.commit(vec![applied]).await
+        self.commit(vec![applied], true).await
     }
 
     /// Removes the user's text from the document, its log and its versions.
@@ -112,9 +117,9 @@ impl Writer {
         versions::erase(&self.host, self.log.id, user).await
     }
 
-    /// An automatic version is skipped if nothing has changed since the last one.
+    /// An automatic version is skipped unless the document `needs_version`.
     pub async fn save_version(&mut self, manual: bool) -> Result<(), RequestError> {
-        if !manual && self.log.editors.is_empty() {
+        if !manual && !self.needs_version() {
             return Ok(());
         }
         // Proves that the replica is current, so that a former owner does not store erased text again.
@@ -132,11 +137,16 @@ impl Writer {
         if self.log.updates.is_empty() { Ok(()) } else { self.compact(true).await }
     }
 
-    async fn commit(&mut self, applied: Vec<Applied>) -> Result<(), RequestError> {
+    fn needs_version(&self) -> bool {
+        !self.log.editors.is_empty() && self.log.edited_since != ONLY_SHORTENED
+    }
+
+    async fn commit(&mut self, applied: Vec<Applied>, has_space: bool) -> Result<(), RequestError> {
+        let needed_version = self.needs_version();
         let log = &mut self.log;
         log.updated_at = now_ms();
-        if log.editors.is_empty() {
-            log.edited_since = log.updated_at;
+        if !needed_version {
+            log.edited_since = if has_space { log.updated_at } else { ONLY_SHORTENED };
         }
         for Applied { user, update, authors } in applied {
             if !log.editors.contains(&user) && log.editors.len() < VERSION_EDITORS_MAX {

@@ -85,6 +85,17 @@ test('documents and their versions count towards the storage quota, and a user o
   expect(await bens.text(room, info.id)).toMatchObject({ text });
   await append(await edit(await online(node.url, ann), info), '!');
 
+  // Ben can delete text. The first deletion saves Ann's change as a version, and the others save none.
+  const shortened = await edit(await online(node.url, ben), info);
+  const usage = new Set<number>();
+  for (let count = 0; count < 3; count++) {
+    shortened.text.delete(0, 1_000);
+    await shortened.saved();
+    usage.add(await used(ben));
+  }
+  expect(usage.size).toBe(1);
+  expect(await bens.text(room, info.id)).toMatchObject({ text: `${text.slice(3_000)}!` });
+
   await documents.delete(room, info.id);
   expect([await used(ann), await used(ben)]).toEqual([0, 0]);
 });
