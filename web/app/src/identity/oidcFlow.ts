@@ -32,15 +32,29 @@ export function openProvider(flow: OidcFlow, purpose: Purpose, issuer: string, c
   location.assign(flow.url);
 }
 
+/**
+ * Whether a redirect's `iss` is the configured `issuer` or lies below it, as GitHub's does. Realms on one host are different providers.
+ * Entra's `common` and `organizations` stand for any tenant.
+ */
+function belongsTo(iss: string, issuer: string): boolean {
+  const actual = segments(iss);
+  return segments(issuer).every(
+    (segment, index) => segment === actual[index] || (index === 1 && ['common', 'organizations'].includes(segment)),
+  );
+}
+
+/** The host, followed by the parts of the path. */
+const segments = (issuer: string): string[] => issuer.replace(/^https?:\/\/|\/+$/g, '').split('/');
+
 /** Returns null unless the redirect answers the flow that this tab started. */
 export function takeRedirect(): Redirect | null {
   const query = new URLSearchParams(location.search);
   const flow = JSON.parse(sessionStorage.getItem(KEY) ?? 'null') as StoredFlow | null;
   sessionStorage.removeItem(KEY);
   if (!flow || query.get('state') !== flow.state) return null;
-  // RFC 9207: a code from one provider must not be sent to another. Only the host is compared, because Entra's path varies by tenant.
-  const host = query.get('iss')?.split('/')[2];
-  if (host && host !== flow.issuer.split('/')[2]) return null;
+  // RFC 9207: a code from one provider must not be sent to another.
+  const iss = query.get('iss');
+  if (iss && !belongsTo(iss, flow.issuer)) return null;
   const code = query.get('code');
   return {
     purpose: flow.purpose,
