@@ -163,7 +163,7 @@ fn duplicate_check_is_refused_only_by_the_confirmed_owner() {
     run(
         Core::new(ROOM, activated(1, 5)).clustered(),
         "ask 1 1 a 5 prev=a hello
-         -> 1 needs Ours
+         -> 1 needs Ownership
          ours 1
          -> answer 1: out_of_order",
     );
@@ -344,7 +344,7 @@ fn permanent_rejection_in_a_cluster_waits_for_ownership_confirmation() {
     run(
         Core::new(ROOM, activated(1, 5)).clustered(),
         "ask 1 9 a 5 stranger
-         -> 1 needs Ours
+         -> 1 needs Ownership
          ask 2 9 b 5 prev=a stranger
          ask 3 1 c 5 hello
          -> submit c as 6
@@ -362,17 +362,17 @@ fn retry_shares_the_pending_ownership_confirmation() {
     run(
         Core::new(ROOM, activated(1, 5)).clustered(),
         "ask 1 9 a 5 stranger
-         -> 1 needs Ours
+         -> 1 needs Ownership
          ask 2 9 b 5 stranger
          ask 3 9 a 5 stranger
          ask 4 9 a 5 another
          ours 1
          -> answer 1: not_found
          -> answer 3: not_found
-         -> 2 needs Ours
+         -> 2 needs Ownership
          ours 2
          -> answer 2: not_found
-         -> 4 needs Ours",
+         -> 4 needs Ownership",
     );
 }
 

@@ -174,7 +174,7 @@ fn a_confirmed_low_head_stops_the_slot() {
          fenced 3
          -> fence 7
          fenced 3
-         -> stopped: Broken(Corrupt("the journal of slot 3 has gone backwards: it ends at block 3, but 5 were acknowledged"))"#,
+         -> stopped: Internal(Corrupt("the journal of slot 3 has gone backwards: it ends at block 3, but 5 were acknowledged"))"#,
     );
 }
 
@@ -226,7 +226,7 @@ fn permanently_missing_block_stops_the_slot() {
          fenced 2
          -> read from 1
          tail 2 2
-         -> stopped: Broken(MissingBlock { slot: 3, block: 1 })",
+         -> stopped: Internal(MissingBlock { slot: 3, block: 1 })",
     );
 }
 
