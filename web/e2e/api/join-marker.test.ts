@@ -1,8 +1,10 @@
 // @module-tag cluster
-// The read marker of a channel's new member, on nodes that own the room and the session in turn.
+// The read marker and the first frames of a channel's new member, on nodes that own the room and the session in turn.
 
-import type { RoomState } from '@hubbub/sdk';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import type { RoomState, ServerEvent } from '@hubbub/sdk';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Group } from '../src/group';
 import { soon } from '../src/search';
 import { Actor } from './support/actor';
@@ -53,4 +55,24 @@ test('the history is unread for a member whom the server API adds, and in a grou
   await (await ann.apiKey('rooms')).ask(`POST /server/rooms/${channel}/members`, { add: [{ user: ben.id }] });
   await ann.ask(`PUT /rooms/${conversation}/members/${ben.id}`, {});
   expect([await unread(channel), await unread(conversation)]).toEqual([2, 2]);
+});
+
+test('the `room` frame precedes the events of a busy channel', async () => {
+  const socket = new WebSocket(`${ben.url.replace('http', 'ws')}/v1/ws?level=4`, 'hubbub.v1.json');
+  const frames: ServerEvent[] = [];
+  onTestFinished(() => socket.close());
+  socket.addEventListener('message', ({ data }) => frames.push(JSON.parse(String(data)) as ServerEvent));
+  await once(socket, 'open');
+  socket.send(JSON.stringify({ hello: { token: ben.access, device: randomUUID() } }));
+  await soon(() => frames.some((frame) => 'ready' in frame)).toBe(true);
+  for (let round = 0; round < 6; round++) {
+    const room = await ann.create('channel', [], { workspace, public: true });
+    const postSeveral = async () => {
+      for (let count = 0; count < 5; count++) await ann.post(room);
+    };
+    await Promise.all([postSeveral(), ben.ask(`POST /rooms/${room}/join`, {})]);
+    const first = () =>
+      frames.find((frame) => ('room' in frame || 'event' in frame || 'events' in frame) && JSON.stringify(frame).includes(room));
+    await soon(first).toHaveProperty('room');
+  }
 });
