@@ -28,11 +28,11 @@ const BATCH_BYTES: usize = 4 << 20;
 /// Restores a backup into `to`, which must be absent or empty, or hold an unfinished restore. The restored data gets a new installation ID,
 /// so that clients discard their cached state, whose heads may be higher.
 pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<InstallationId, Error> {
-    let (from, to) = (from.as_ref(), to.as_ref());
+    let from = from.as_ref();
     check_manifest(from)?;
     let installation = InstallationId(Uuid::now_v7());
     let changes = RestoreChanges { installation, file_storage: None, omitted: Vec::new(), pauses_outbound: false, erased: Vec::new() };
-    Restore::begin(to)?.finish(from, &changes)?;
+    Restore::begin(to.as_ref())?.finish(from, &changes)?;
     Ok(installation)
 }
 

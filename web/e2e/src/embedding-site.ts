@@ -57,3 +57,6 @@ export async function ticket(name: string, ...others: string[]): Promise<Ticket>
   const post = (...texts: string[]): Promise<BatchResults> => server.postBatch(texts.map((text) => ({ room, user: sam, text })));
   return { room, ada, sam, post, chat: await open(`view="conversation" room="${room}"`, ada) };
 }
+
+export const attentionReport = ({ tab }: Widget, active: boolean): Promise<unknown> =>
+  tab.page.waitForResponse((response) => response.ok() && response.request().postData() === JSON.stringify({ active }));
