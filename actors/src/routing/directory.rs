@@ -40,7 +40,7 @@ pub enum SendOutcome {
 }
 
 impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { shards: (0..SHARDS).map(|_| Mutex::default()).collect() }
     }
     fn shard(&self, key: K) -> &Mutex<FastMap<K, Entry<M>>> {

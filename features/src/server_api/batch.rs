@@ -88,7 +88,7 @@ pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: I
                 rooms.entry(room).or_default().push(Pending { index, user, cmid, has_key, after: None, command, outcome: None });
             }
             Item::Unchanged => {}
-            Item::Invalid(error) => results[index].error = Some(describe(error.into())),
+            Item::Invalid(error) => results[index].error = Some(describe(error)),
         }
     }
     let mut running = FuturesUnordered::new();
@@ -100,7 +100,7 @@ pub async fn run_until(host: &Host, items: Vec<Item>, ordered: bool, deadline: I
     }
     while let Some((queue, stopped)) = running.next().await {
         for pending in queue {
-            match pending.outcome.unwrap_or_else(|| Err(stopped.clone().into())) {
+            match pending.outcome.unwrap_or_else(|| Err(stopped.clone())) {
                 Ok(seq) => results[pending.index].seq = Some(seq),
                 Err(error) => results[pending.index].error = Some(describe(error)),
             }
@@ -168,7 +168,7 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
 pub fn result_of(outcome: Result<u64, RequestError>) -> BatchResult {
     match outcome {
         Ok(seq) => BatchResult { seq: Some(seq), error: None },
-        Err(error) => BatchResult { seq: None, error: Some(describe(error.into())) },
+        Err(error) => BatchResult { seq: None, error: Some(describe(error)) },
     }
 }
 

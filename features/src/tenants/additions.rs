@@ -57,7 +57,7 @@ impl Tenants {
         }
         if let Some(tenant) = tenant.filter(|_| creates.is_some()) {
             match assign(&self.host, TenancyKind::Room, room.0, tenant).await {
-                Err(error) if error.code == ErrorCode::Forbidden => return Ok(Some(error.into())),
+                Err(error) if error.code == ErrorCode::Forbidden => return Ok(Some(error)),
                 assigned => assigned?,
             }
         }

@@ -18,6 +18,7 @@ fn room(n: u16) -> RoomId {
     RoomId::from_bytes(u128::from(n).to_be_bytes())
 }
 
+#[expect(clippy::large_enum_variant, reason = "only a test sends these")]
 enum Message {
     Begin(Position),
     Subscribe(RoomId),

@@ -40,7 +40,7 @@ impl Host {
         access: RoomAccess,
         action: Action,
     ) -> Result<(), RequestError> {
-        Ok(self.node.reader().decide_for_viewer(user, room, view, access, action).await?)
+        self.node.reader().decide_for_viewer(user, room, view, access, action).await
     }
 
     /// The room's viewers on all nodes. Only the room's owner knows it.
