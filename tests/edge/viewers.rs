@@ -220,13 +220,13 @@ fn an_anonymous_viewer_of_level_5_gets_a_heartbeat_at_once_and_may_answer() {
 #[test]
 fn subscribe_reports_the_connections_user_and_level() {
     let edge = TestEdge::new();
-    for expected_level in [4, 5] {
-        let (mut client, _) = edge.member_at(&format!("/v1/ws?level={expected_level}"), Format::Json, user(1), &[]);
+    let mut clients = [4, 5].map(|level| (level, edge.member_at(&format!("/v1/ws?level={level}"), Format::Json, user(1), &[]).0));
+    for (expected_level, client) in &mut clients {
         client.send_text(&json!({ "subscribe": { "id": 7, "room": room(1) } }).to_string());
         let WorkerEvent::Viewer(ViewerEvent::Subscribe { user: viewer, level, .. }) = edge.next_worker_event() else {
             panic!("no request")
         };
-        assert_eq!((viewer, level), (Some(user(1)), expected_level));
+        assert_eq!((viewer, level), (Some(user(1)), *expected_level));
     }
 }
 

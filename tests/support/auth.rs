@@ -108,8 +108,9 @@ async fn open_ahead(
     change: impl FnOnce(&mut Dependencies),
 ) -> Auth {
     let ahead_ms = ahead_ms.clone();
-    let clock = move || now_ms() + ahead_ms.load(Ordering::SeqCst);
-    let mut dependencies = Dependencies { clock: Arc::new(clock), ..dependencies(records.clone()).await };
+    let clock = Arc::new(move || now_ms() + ahead_ms.load(Ordering::SeqCst));
+    let ephemeral = Arc::new(store::ephemeral::Memory::with_clock(clock.clone()));
+    let mut dependencies = Dependencies { clock, ephemeral, ..dependencies(records.clone()).await };
     change(&mut dependencies);
     Auth::start(config.clone(), dependencies).await.unwrap()
 }
