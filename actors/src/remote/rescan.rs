@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
+use futures_util::future::join_all;
 use schema::UserId;
 use schema::peer::ReadMarker;
 use schema::timing::Backoff;
@@ -13,6 +14,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::confirmations::Mark;
+use crate::history::Confirmation;
 use crate::remote::Inbound;
 use crate::routing::{Change, UnconfirmedChanges};
 
@@ -59,7 +61,7 @@ pub(super) fn schedule_if_marked(ctx: &Arc<Inbound>, node: NodeId) {
 
 /// Handles a peer's request. Returns whether all of its changes are confirmed.
 pub(super) async fn serve_confirmation(ctx: &Arc<Inbound>, unconfirmed: UnconfirmedChanges) -> bool {
-    if !confirm(ctx, &unconfirmed) {
+    if !confirm_grants(ctx, &unconfirmed.changes).await || !confirm(ctx, &unconfirmed) {
         return false;
     }
     for change in unconfirmed.changes {
@@ -70,6 +72,21 @@ pub(super) async fn serve_confirmation(ctx: &Arc<Inbound>, unconfirmed: Unconfir
         }
     }
     true
+}
+
+/// Nobody repeats an unannounced write for a later owner, which may have loaded the session without it while this node's table was stale.
+/// Returns false unless the store confirms the grants of the local sessions concerned.
+async fn confirm_grants(ctx: &Inbound, changes: &[Change]) -> bool {
+    let mut slots = HashSet::new();
+    for change in changes {
+        if let Change::Unannounced { user } = *change
+            && ctx.env.router.session_owner(user).is_none()
+        {
+            slots.insert(ctx.env.router.session_slot(user));
+        }
+    }
+    let results = join_all(slots.into_iter().map(|slot| ctx.reader.confirm_ownership(slot, Confirmation::Now))).await;
+    results.into_iter().all(|result| matches!(result, Ok(true)))
 }
 
 /// Schedules a rescan of the users whose notifications did not arrive. Returns false unless all the sessions are local.

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
+use cluster::{NodeId, Placement};
 use schema::client::{RoomCommand, Unread};
-use schema::record::Marker;
+use schema::record::{Marker, Table};
 use schema::server::RoomState;
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId};
 use store::RecordsExt;
@@ -128,7 +129,7 @@ async fn rest_marker_fails_unless_the_cleared_flag_is_stored() {
         settle().await;
         fixture.mark_unread(seq).await;
         cluster.store.set_faults(|op| match op {
-            Op::PutMany(writes) if writes.iter().any(|write| write.key.table == schema::record::Table::Drafts) => Fault::Dropped,
+            Op::PutMany(writes) if writes.iter().any(|write| write.key.table == Table::Drafts) => Fault::Dropped,
             _ => Fault::None,
         });
         for _ in 0..2 {
@@ -140,4 +141,42 @@ async fn rest_marker_fails_unless_the_cleared_flag_is_stored() {
         cluster.node(node).node.read(*bob, *room, seq, 1).await.unwrap();
         assert_eq!(fixture.state().await.unread_from, None);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_marker_is_not_confirmed_by_a_replaced_session_owner() {
+    let fixture = Fixture::new().await;
+    let Fixture { cluster, room, bob, .. } = &fixture;
+    fixture.invite().await;
+    let seq = fixture.post().await;
+    settle().await;
+    cluster.store.set_faults(|op| match op {
+        Op::PutMax { key, .. } if key.table == Table::Markers => Fault::Dropped,
+        _ => Fault::None,
+    });
+    cluster.node(2).mark_read(*bob, *room, seq, 1);
+    // The entry node's copy expires, so only node 3 can still store the marker.
+    for _ in 0..4 {
+        settle().await;
+    }
+    assert_eq!(fixture.state().await.read_seq, seq);
+    let slot = cluster.session_slot(*bob);
+    cluster.move_slots(2, |other, _| other == slot);
+    settle().await;
+
+    // Node 1 takes the session over and loads it, before the other nodes have the table.
+    let mut table = cluster.table.lock().clone();
+    table.version += 1;
+    table.slots[usize::from(slot.0)] = Placement::new(NodeId(1), table.version);
+    cluster.node(1).apply_table(&table);
+    settle().await;
+    assert!(cluster.node(1).attach(*bob, 2, Vec::new()).await.rooms[0].read_seq < seq, "the marker is not stored yet");
+    cluster.store.set_faults(|_| Fault::None);
+    settle().await;
+
+    for node in [2, 3] {
+        cluster.node(node).apply_table(&table);
+    }
+    settle().await;
+    assert_eq!(fixture.state().await.read_seq, seq);
 }
