@@ -109,7 +109,7 @@ test('a reported profile keeps its text, and an administrator clears it after a 
   expect(await tried(ann, `POST /users/${ann.id}/report`, { category: 'spam' })).toBe('bad_request');
   expect(await tried(ann, `POST /users/${randomUUID()}/report`, { category: 'spam' })).toBe('not_found');
   expect(await tried(ann, `POST /moderation/server/profiles/${ben.id}/clear`, {})).toBe('forbidden');
-  expect(await tried(root, `POST /moderation/server/profiles/${admin.id}/clear`, {})).toBe('forbidden');
+  expect(await tried(root, `POST /moderation/server/profiles/${admin.id}/clear`, {})).toBe('protected_role');
 
   await admin.sanction('server', ben, 'ban');
   await mod(admin).resolveReport(id, 'deleted');
