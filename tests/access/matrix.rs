@@ -212,8 +212,8 @@ fn the_matrix_lists_every_route_and_socket_request() {
     let error = serde_json::from_value::<ClientEvent>(json!({ "?": {} })).unwrap_err().to_string();
     let requests: Vec<&str> = error.split('`').skip(3).step_by(2).collect();
     assert_eq!(requests[..2], ["hello", "post"]);
-    // `show` has its own test.
-    for request in requests[1..].iter().filter(|request| **request != "show") {
+    // `show` has its own test. A `heartbeat` names nothing and gets no response.
+    for request in requests[1..].iter().filter(|request| !["show", "heartbeat"].contains(*request)) {
         assert!(
             is_listed("WS", request) || UNANSWERED.iter().any(|(name, ..)| name == request),
             "add {request} to tests/access/matrix.txt"

@@ -1,10 +1,13 @@
 //! Samples of the frames for viewers at protocol level 5.
 
-use schema::{EventBody, ServerEvent};
 use schema::access::ViewerBudget;
 use schema::event::Message;
-use schema::snapshot::{EmojiTotal, MessageTotals, OwnReaction, OwnReactions, ReactionTotals, ViewerEntry, ViewerOptions, ViewerOptionsUpdate, ViewerPage, ViewerPin, ViewerSnapshot};
+use schema::snapshot::{
+    EmojiTotal, MessageTotals, OwnReaction, OwnReactions, ReactionTotals, ViewerEntry, ViewerOptions, ViewerOptionsUpdate, ViewerPage,
+    ViewerPin, ViewerSnapshot,
+};
 use schema::viewer::{Author, SubscriptionStart};
+use schema::{EventBody, ServerEvent};
 
 use super::event::{access, settings};
 use super::sample::{AT, ann, event, installation, room};

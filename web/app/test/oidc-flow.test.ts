@@ -1,3 +1,5 @@
+// Checks of a sign-in provider's redirect.
+
 import { afterEach, expect, test, vi } from 'vitest';
 import { takeRedirect } from '../src/identity/oidcFlow';
 
