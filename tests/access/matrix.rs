@@ -13,7 +13,7 @@ use super::{User, start_node};
 const UNANSWERED: [(&str, &str, &str); 3] = [
     ("signal", r#"{"room": "{room}", "kind": "k", "data": "d"}"#, "signal"),
     ("typing", r#"{"room": "{room}", "on": true}"#, "typing"),
-    ("delivered", r#"{"room": "{room}", "seq": 2}"#, "read"),
+    ("delivered", r#"{"room": "{room}", "seq": 4}"#, "read"),
 ];
 
 struct Case {
@@ -147,6 +147,8 @@ async fn only_members_reach_a_room_with_unanswered_requests() {
     let node = start_node(&folder).await;
     let mut team = Team::sign_up(&node).await;
     team.reset("public").await;
+    // A receipt starts at its member's join, so the delivered message must follow the last join.
+    team.author.post(team.room).await.unwrap();
     let (outsiders, members) = team.roles[1..].split_at(6);
     let mut observer = team.author.connect().await;
     for (request, fields, broadcast) in UNANSWERED {
@@ -162,7 +164,8 @@ async fn only_members_reach_a_room_with_unanswered_requests() {
                     // A typing notice names three users at most.
                     names(frame, user) || frame[broadcast]["count"] == members.len()
                 });
-                received.await.unwrap();
+                let received = tokio::time::timeout(std::time::Duration::from_secs(60), received).await;
+                received.unwrap_or_else(|_| panic!("a member's `{request}` was not broadcast")).unwrap();
             }
         }
     }
