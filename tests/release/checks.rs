@@ -15,6 +15,8 @@ use uuid::Uuid;
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest job removes 257 files, which can take over half a minute on a busy machine.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(120);
+/// `SCHEDULED_TEXT` of the recorder.
+const OVERDUE_TEXT: &str = "scheduled before the crash";
 
 #[derive(Deserialize)]
 pub struct Check {
@@ -62,6 +64,24 @@ impl Replayer {
             if result.is_ok() || check.method != "GET" || Instant::now() > deadline {
                 return result.map_err(|error| format!("{} {}: {error}", check.method, check.path));
             }
+            tokio::time::sleep(Duration::from_millis(20)).await; // poll
+        }
+    }
+
+    /// Waits until a restore has held the fixture's overdue scheduled message, if it has one, and sends it as its author would.
+    pub async fn send_held_message(&self, bearer: &str) {
+        let url = format!("{}/v1/me/scheduled", self.base);
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
+        loop {
+            let text = self.client.get(&url).bearer_auth(bearer).send().await.unwrap().text().await.unwrap();
+            let list: Value = serde_json::from_str(&text).unwrap();
+            let Some(message) = list["messages"].as_array().unwrap().iter().find(|message| message["text"] == OVERDUE_TEXT) else { return };
+            if message["state"] == "failed" {
+                let request = self.client.post(format!("{url}/{}/send", message["id"].as_str().unwrap()));
+                request.bearer_auth(bearer).send().await.unwrap().error_for_status().unwrap();
+                return;
+            }
+            assert!(Instant::now() < deadline, "the overdue message was not held: {message}");
             tokio::time::sleep(Duration::from_millis(20)).await; // poll
         }
     }

@@ -122,6 +122,9 @@ impl Fixture {
     pub async fn verify(&self) {
         let mut node = self.start().await;
         let tokens = Api::anonymous(node.target()).refresh(&self.manifest.refresh).await.unwrap();
+        if self.archive.to_string_lossy().ends_with("backup.tar.gz") {
+            Replayer::new(&node).send_held_message(&tokens.access).await;
+        }
         let ben = Api::signed_in(node.target(), &tokens.access);
         for (path, recorded) in &self.manifest.responses {
             let current: Value = ben.call(Method::GET, path, None).await.unwrap_or_else(|error| panic!("{path}: {error}\n{}", self.log()));
