@@ -40,6 +40,7 @@ use std::sync::atomic::AtomicBool;
 
 use cluster::{Kind, NodeId};
 use futures_util::future::try_join;
+use schema::fate::Removal;
 use schema::future::boxed;
 use schema::hash::FastMap;
 use schema::record::HistoryRow;
@@ -219,6 +220,10 @@ impl Reader {
         }
         let redactions = (!redactions.is_empty()).then(|| LatestEdits::among(redactions));
         let replacement = |event: &Event| {
+            // An erasure's removal of a reaction repeats its text, which a page from the tail would keep in the cache.
+            if event.cmid.is_erasure() {
+                return event.redacted(Removal::Erasure);
+            }
             let message = event.body.is_message().then_some(event.seq).or(event.body.edited())?;
             if message <= floor || deleted.contains(&message) { Some(erased(event)) } else { redactions.as_ref()?.supersede(event) }
         };

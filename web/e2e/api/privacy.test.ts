@@ -121,8 +121,7 @@ test('erasure removes reactions with events that a returning client can apply, a
     const { events } = await api.ask<Page>('GET', `/v1/rooms/${channel}/messages?after=${seq}`, ben);
     return events.filter(({ user, cmid }) => user === leaver.id && cmid.startsWith('65726173-6564')).map(({ body }) => body);
   };
-  // A removal keeps its text until it is projected.
-  await expect.poll(removals, PATIENT).toEqual([{ react: { target: seq, emoji: '👍', on: false } }, 'erased']);
+  expect(await removals()).toEqual([{ react: { target: seq, emoji: '👍', on: false } }, 'erased']);
 });
 
 test('requests without the right or the password change nothing', async () => {

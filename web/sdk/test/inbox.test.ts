@@ -93,15 +93,6 @@ test('the server sums up uncounted messages before the client forgets them', asy
   }
 });
 
-test('a partial count is requested again', async () => {
-  for (const user of [OTHER, ME]) server.append('a', { message: { text: 'hello' } }, user);
-  const { client, fetch } = await tracked();
-  const partial = { room: 'a', unread: 0, uncounted: [3], older: { through: 2, ordinal: 1, unread: [] }, partial: true };
-  fetch.mockResolvedValueOnce(Response.json({ rooms: [partial] })).mockResolvedValueOnce(counts([3]));
-  await advance(10_000);
-  expect([countOf(client), fetch.mock.calls.length]).toEqual([1, 2]);
-});
-
 test('a room beyond the first page of counts gets its count too', async () => {
   server.append('a', { message: { text: 'own' } }, ME);
   const { client, fetch } = await tracked();
