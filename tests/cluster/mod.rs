@@ -189,13 +189,12 @@ fn new_cluster_has_256_slots_and_existing_data_keeps_its_count() {
 }
 
 #[test]
-fn offline_command_creates_the_configured_slot_count() {
+fn node_without_a_cluster_address_creates_the_configured_slot_count() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::start(folder.path(), 0);
     let node = cluster.add(None);
     node.set_env("HUBBUB_CLUSTER_SLOTS", "16".into());
-    let added = node.configured_command(&["user", "add", "ann"]);
-    assert!(added.status.success(), "{added:?}");
+    node.set_env("HUBBUB_CLUSTER_LISTEN", String::new());
     node.start_and_wait();
     assert_eq!(node.status()["slots"], 16);
 }
