@@ -29,6 +29,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The projector runs without pausing once a slot's tail reaches this fraction of its limit, or all tails together reach half this fraction
 /// of the node's limit. Appends would otherwise start to wait.
 const BACKLOG_DIVISOR: usize = 8;
+/// With the default limits, a slot must append 140,000 events a second to fill its tail between two checks.
+const BACKLOG_POLL_INTERVAL: Duration = Duration::from_millis(50);
 const CONCURRENT_RETRIES: usize = 16;
 /// A run is postponed while each wait adds this many events, up to `BUSY_WAIT_MAX`, so that more events share each head and watermark.
 const BUSY_EVENTS: usize = 256;
@@ -98,15 +100,28 @@ impl Projector {
         self.slots().any(|slot| self.tails.slot(slot).span().is_some() || self.has_failed(slot))
     }
 
-    /// Lets events collect until a tail is long, traffic is low, or `BUSY_WAIT_MAX` has passed.
+    /// Lets events collect until a tail is long, traffic is low, or `BUSY_WAIT_MAX` has passed. Only a backlog shortens the minimum delay.
     async fn wait_for_run(&self) {
         let (delay_min, wait_max) = self.env.config.projection_interval;
         let started = Instant::now();
         let mut events = 0;
-        tokio::time::sleep(delay_min).await;
+        let earliest = started + delay_min;
+        if tokio::time::timeout_at(earliest, self.wakeup.notified()).await.is_ok() {
+            return self.wait_for_backlog(earliest).await;
+        }
         while tokio::time::timeout(wait_max, self.wakeup.notified()).await.is_err() {
             let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.tails.slot(slot).events()).sum());
             if events < before + BUSY_EVENTS || started.elapsed() >= BUSY_WAIT_MAX || self.has_backlog() {
+                return;
+            }
+        }
+    }
+
+    /// Polls, because a long tail sends a wake-up with every append, and each check visits every slot.
+    async fn wait_for_backlog(&self, deadline: Instant) {
+        loop {
+            tokio::time::sleep_until(deadline.min(Instant::now() + BACKLOG_POLL_INTERVAL)).await;
+            if Instant::now() >= deadline || self.has_backlog() {
                 return;
             }
         }
