@@ -21,10 +21,18 @@ pub struct View {
     pub encrypted_since: Option<u64>,
 }
 
+/// Rooms with default settings, such as direct rooms, share a copy. Each thread has its own, so that no reference count is contended.
+fn share(settings: RoomSettings) -> Arc<RoomSettings> {
+    thread_local! {
+        static DEFAULT: Arc<RoomSettings> = Arc::default();
+    }
+    if settings == RoomSettings::default() { DEFAULT.with(Arc::clone) } else { Arc::new(settings) }
+}
+
 impl From<RoomView> for View {
     fn from(view: RoomView) -> Self {
         let RoomView { kind, pair, settings, members, head, ordinal, at, removed, online, encrypted_since } = view;
-        Self { kind, pair, settings: Arc::new(settings), members, head, ordinal, at, removed, online, encrypted_since }
+        Self { kind, pair, settings: share(settings), members, head, ordinal, at, removed, online, encrypted_since }
     }
 }
 
@@ -56,7 +64,7 @@ impl View {
         }
         (self.head, self.ordinal, self.at) = (event.seq, event.ordinal, event.at);
         match &event.body {
-            EventBody::Settings(settings) => self.settings = Arc::new(settings.clone()),
+            EventBody::Settings(settings) => self.settings = share(settings.clone()),
             EventBody::EncryptionEnabled {} => self.encrypted_since = Some(event.seq),
             EventBody::Member { role, members, .. } => {
                 self.members = *members;
@@ -71,7 +79,7 @@ impl View {
         let head = event.seq;
         let ordinal = event.ordinal;
         let at = event.at;
-        let settings = Arc::new(settings.clone());
+        let settings = share(settings.clone());
         let members = members.len() as u32;
         Some(Self { kind: *kind, pair, settings, members, head, ordinal, at, removed: Some(0), online: 0, encrypted_since: None })
     }

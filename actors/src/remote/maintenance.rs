@@ -62,6 +62,7 @@ fn tick(ctx: &Arc<Inbound>) {
     let peers = &ctx.env.peers;
     let subscribers = &ctx.subscribers;
     subscribers.evict_idle(Instant::now());
+    subscribers.drop_quiet_receipt_logs();
     ctx.sessions.snapshots.expire(Instant::now());
     peers.handovers.lock().expire(Instant::now());
     peers.expire_forwards();

@@ -291,7 +291,7 @@ impl Subscribers {
         for shard in &self.shards {
             for (room, entry) in shard.lock().iter_mut() {
                 let Some(audience) = entry.audience.as_deref_mut() else { continue };
-                let workspace = entry.view.as_deref().and_then(|view| view.settings.workspace);
+                let workspace = entry.view.as_ref().and_then(|view| view.settings.workspace);
                 if *room == scope || workspace.or_else(|| self.tenant_of(*room)) == Some(scope) {
                     audience.bans += 1;
                     let ban = WorkerCommand::Viewer(ViewerCommand::Ban { room: *room, user });

@@ -64,15 +64,15 @@ impl Subscribers {
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
             entry.broadcasts += 1;
-            entry.removals += events.iter().filter(|event| event.body.removed().is_some()).count() as u64;
-            let head = entry.view.as_deref().map_or(0, |view| view.head);
+            entry.removals += events.iter().filter(|event| event.body.removed().is_some()).count() as u32;
+            let head = entry.view.as_ref().map_or(0, |view| view.head);
             let fresh: Vec<&Arc<Event>> = events.iter().filter(|event| event.seq > head).collect();
             if let Some(remote) = &entry.remote {
                 // A remote subscriber that detects a gap requests the missing events itself.
-                remote::send_events((&self.peers, &self.tracer), room, &remote.subscriptions.remote_subscribers, &fresh);
+                remote::send_events((&self.peers, &self.tracer), room, remote.subscriptions.followers(), &fresh);
             }
             entry.log_for_receipts(&fresh);
-            if let Some(view) = entry.view.as_deref_mut() {
+            if let Some(view) = entry.view.as_mut() {
                 let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 debug_assert!(fresh.is_sorted_by(|a, b| a.seq < b.seq), "room {room} was broadcast out of order");
                 fresh.iter().for_each(|event| view.apply(event));
@@ -105,7 +105,7 @@ impl Subscribers {
     /// Records the broadcast of traced events, and asks the I/O workers to record their writes.
     fn trace(&self, room: RoomId, entry: &Entry, fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
         let Some(write_trace) = self.tracer.write_trace(fresh.iter().copied()) else { return };
-        let nodes: Vec<u64> = entry.remote.iter().flat_map(|remote| &remote.subscriptions.remote_subscribers).map(|node| node.0).collect();
+        let nodes: Vec<u64> = entry.remote.iter().flat_map(|remote| remote.subscriptions.followers()).map(|node| node.0).collect();
         fresh.iter().for_each(|event| self.tracer.record_event(event, || Step::Broadcast { nodes: nodes.clone() }));
         for (worker, _) in &entry.workers {
             outgoing.add(*worker, WorkerCommand::Traced { room, writing: write_trace.clone() });

@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use schema::RoomId;
-use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use store::locks::NodeMutex;
 use store::memory::scaled_limit;
 use tokio::time::Instant;
 
-use super::{Entry, Subscribers};
+use super::{Entry, Shard, Subscribers};
 use crate::routing::MessageBatches;
 use crate::telemetry::metrics::metrics;
 
@@ -51,7 +50,7 @@ impl Entry {
 
 impl Subscribers {
     /// Evicts the entry if it has no subscribers, now or after `IDLE_RETENTION`.
-    pub(super) fn release_if_idle(&self, shard: &mut FastMap<RoomId, Entry>, room: RoomId) {
+    pub(super) fn release_if_idle(&self, shard: &mut Shard, room: RoomId) {
         let Some(entry) = shard.get_mut(&room).filter(|entry| entry.is_idle()) else { return };
         let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle.push(room));
         entry.is_retained = is_retained;
@@ -93,7 +92,7 @@ impl Subscribers {
 }
 
 /// Returns the node that must be sent `Unsubscribe`.
-fn evict(shard: &mut FastMap<RoomId, Entry>, room: RoomId) -> Option<NodeId> {
+fn evict(shard: &mut Shard, room: RoomId) -> Option<NodeId> {
     shard.remove(&room)?.remote?.subscriptions.owner()
 }
 

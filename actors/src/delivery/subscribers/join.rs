@@ -7,7 +7,7 @@ use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 use tokio::time::{Instant, timeout_at};
 
 use super::replay::{Replay, ReplayBudget};
-use super::{DeferredRoom, Entry, Subscribers};
+use super::{Counter, DeferredRoom, Entry, Subscribers};
 use crate::delivery::worker_queue::WorkerCommand;
 use crate::history::{Reader, View, room_state};
 
@@ -116,7 +116,7 @@ impl Subscribers {
         let mut shard = self.shard(session_room.room).lock();
         let Some(entry) = shard.get_mut(&session_room.room) else { return };
         self.flush_reactions(session_room.room, entry);
-        if let Some(view) = entry.view.as_deref().filter(|view| view.removed == removed) {
+        if let Some(view) = entry.view.as_ref().filter(|view| view.removed == removed) {
             self.send(connection, ServerEvent::Room(room_state(user, session_room, view)));
         }
     }
@@ -136,8 +136,8 @@ pub(super) struct PendingJoin<'a> {
 
 pub(super) struct EntryState {
     pub(super) has_view: bool,
-    pub(super) broadcasts: u64,
-    removals: u64,
+    pub(super) broadcasts: Counter,
+    removals: Counter,
     /// No member removal that this node has broadcast has a higher seq.
     last_removal: u64,
 }
@@ -152,18 +152,18 @@ impl PendingJoin<'_> {
             has_view: entry.view.is_some(),
             broadcasts: entry.broadcasts,
             removals: entry.removals,
-            last_removal: entry.view.as_deref().map_or(0, |view| view.removed.unwrap_or(view.head)),
+            last_removal: entry.view.as_ref().map_or(0, |view| view.removed.unwrap_or(view.head)),
         })
     }
 
     /// See [`View::is_still_member`]. Call this after `state`, so that a later removal repeats the check.
     fn is_member(&self, since: u64) -> bool {
-        self.with(|entry| entry.view.as_deref().is_some_and(|view| view.is_still_member(since)))
+        self.with(|entry| entry.view.as_ref().is_some_and(|view| view.is_still_member(since)))
     }
 
     /// Returns whether the view, if any, has reached `head`.
     fn has_reached(&self, head: u64) -> bool {
-        self.with(|entry| entry.view.as_deref().is_none_or(|view| view.head >= head))
+        self.with(|entry| entry.view.as_ref().is_none_or(|view| view.head >= head))
     }
 
     /// Gives the room a view, from its owner or the store, unless it has one. Returns false if the room does not exist.
@@ -199,7 +199,7 @@ impl PendingJoin<'_> {
         let wait = || async {
             loop {
                 let slot = reader.slot_changed(reader.slot(self.room));
-                let room = self.with(|entry| entry.remote.get_or_insert_default().progress.clone().notified_owned());
+                let room = self.with(|entry| entry.remote.get_or_insert_default().next_progress());
                 if is_done() {
                     return;
                 }
@@ -216,19 +216,19 @@ impl PendingJoin<'_> {
     }
 
     /// Stores a loaded view, unless the room has one or has been broadcast to since `broadcasts` was read.
-    pub(super) fn store_view(&self, view: View, broadcasts: u64) {
+    pub(super) fn store_view(&self, view: View, broadcasts: Counter) {
         self.with(|entry| {
             if entry.view.is_none() && entry.broadcasts == broadcasts {
-                entry.view = Some(Box::new(view));
+                entry.view = Some(view);
             }
         });
     }
 
     /// Returns `None` if the room has no view or a member has been removed since `removals` was read.
-    fn join(&self, user: UserId, connection: ConnectionId, removals: u64, frames: &InitialFrames<'_>) -> Option<View> {
+    fn join(&self, user: UserId, connection: ConnectionId, removals: Counter, frames: &InitialFrames<'_>) -> Option<View> {
         let room = self.room;
         self.with(|entry| {
-            let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
+            let view = entry.view.as_ref().filter(|_| entry.removals == removals)?.clone();
             let members = if entry.workers.is_empty() { UserFilter::default() } else { entry.members };
             entry.members = members.with(user);
             self.add(entry, connection, WorkerCommand::Join { connection, user, room });
@@ -251,11 +251,7 @@ impl PendingJoin<'_> {
         self.subscribers.flush_reactions(self.room, entry);
         match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.worker) {
             Some((_, count)) => *count += 1,
-            None => {
-                // Most rooms are on one or two workers.
-                entry.workers.reserve_exact(1);
-                entry.workers.push((connection.worker, 1));
-            }
+            None => entry.workers.push((connection.worker, 1)),
         }
         self.subscribers.worker_queue(connection).push(command);
     }
@@ -266,6 +262,11 @@ impl Drop for PendingJoin<'_> {
         let mut shard = self.subscribers.shard(self.room).lock();
         let Some(entry) = shard.get_mut(&self.room) else { return };
         entry.pending_joins -= 1;
+        if entry.pending_joins == 0
+            && let Some(remote) = entry.remote.as_deref_mut()
+        {
+            remote.progress = None;
+        }
         self.subscribers.release_if_idle(&mut shard, self.room);
     }
 }

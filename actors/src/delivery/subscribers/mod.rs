@@ -19,6 +19,7 @@ mod pressure;
 mod reaction_buffer;
 mod reactions;
 mod receipt_log;
+mod receipt_positions;
 mod receipts;
 mod remote;
 pub(crate) mod remote_state;
@@ -33,9 +34,10 @@ mod summary;
 mod totals;
 mod window;
 
+use std::num::Wrapping;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 
 use cluster::{Kind, NodeId, slot_of};
 use parking_lot::Mutex;
@@ -43,6 +45,7 @@ use schema::hash::FastMap;
 use schema::peer::{Outcome, PeerMessage, UserFilter};
 use schema::viewer::{ALL_VIEWERS, is_for_viewers};
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, SlotId};
+use smallvec::SmallVec;
 use store::locks::{NodeMutex, Sharded, shard_of};
 
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
@@ -74,6 +77,11 @@ const DEFAULT_SLOTS: u16 = 64;
 /// A node of a large cluster owns only a few slots, whose rooms would otherwise share as few locks.
 const SHARDS_PER_SLOT: usize = 8;
 
+/// Entries are boxed, because the many small tables have many empty buckets.
+type Shard = FastMap<RoomId, Box<Entry>>;
+/// Only compared for equality, across the duration of a join.
+type Counter = Wrapping<u32>;
+
 pub struct Subscribers {
     queues: Vec<WorkerQueue>,
     peers: Arc<Peers>,
@@ -81,11 +89,13 @@ pub struct Subscribers {
     last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
     /// By slot and then by room, so that a move or a takeover visits only its own rooms.
-    shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
+    shards: Vec<Mutex<Shard>>,
     /// By shard. Locked after the shard.
     deadlines: Vec<Mutex<Deadline>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
+    /// Counts the calls of `drop_quiet_receipt_logs`.
+    receipt_sweeps: AtomicUsize,
     /// The rooms whose requests did not fit in a burst.
     postponed: NodeMutex<Vec<RoomId>>,
     /// The remote rooms that have got a probe in the current second (`muting.rs`).
@@ -103,15 +113,16 @@ pub enum AddressedResponse {
     Node(NodeId, u64, Outcome),
 }
 
+/// Every node with a connected member holds one, so whatever few rooms or only their owners need is boxed.
 #[derive(Default)]
 struct Entry {
-    view: Option<Box<View>>,
+    view: Option<View>,
     /// Counts broadcasts, and online counts from the owner. A view that was loaded while this changed must be reloaded.
-    broadcasts: u64,
+    broadcasts: Counter,
     /// Counts member removals. A membership check that was made while this changed must be repeated.
-    removals: u64,
+    removals: Counter,
     /// Connections per I/O worker: the `Join`s pushed, minus the departures that the worker has reported.
-    workers: Vec<(u16, u32)>,
+    workers: SmallVec<[(u16, u32); 2]>,
     /// The users who have joined since `workers` was last empty.
     members: UserFilter,
     pending_joins: u32,
@@ -146,7 +157,7 @@ impl Entry {
     fn is_idle(&self) -> bool {
         self.workers.is_empty()
             && self.pending_joins == 0
-            && self.remote.as_ref().is_none_or(|remote| remote.subscriptions.remote_subscribers.is_empty())
+            && self.remote.as_ref().is_none_or(|remote| remote.subscriptions.followers().is_empty())
     }
 }
 
@@ -167,6 +178,7 @@ impl Subscribers {
             deadlines: Vec::new(),
             buffered: Arc::default(),
             idle: IdleRooms::default(),
+            receipt_sweeps: AtomicUsize::new(0),
             postponed: NodeMutex::default(),
             probed_rooms: NodeMutex::default(),
             pressure: Pressure::default(),
@@ -188,7 +200,7 @@ impl Subscribers {
         let slot = slot_of(Kind::Room, room.as_bytes(), (self.shards.len() / SHARDS_PER_SLOT) as u16);
         shards_of(slot).start + shard_of(room.as_bytes()) % SHARDS_PER_SLOT
     }
-    fn shard(&self, room: RoomId) -> &Mutex<FastMap<RoomId, Entry>> {
+    fn shard(&self, room: RoomId) -> &Mutex<Shard> {
         &self.shards[self.shard_index(room)]
     }
 
@@ -221,7 +233,7 @@ impl Subscribers {
 
     /// Returns the room as of its broadcast head, or `None` if it is not cached. A remote room's view may lag slightly.
     pub fn view(&self, room: RoomId) -> Option<View> {
-        self.shard(room).lock().get(&room).and_then(|entry| entry.view.as_deref().cloned())
+        self.shard(room).lock().get(&room).and_then(|entry| entry.view.clone())
     }
 
     /// The room's broadcast head, if the room is cached.
@@ -267,8 +279,7 @@ impl Subscribers {
         let Some(entry) = shard.get_mut(&room) else { return };
         if let Some(remote) = &entry.remote {
             let is_online = matches!(event, ServerEvent::Online(_));
-            for node in remote.subscriptions.remote_subscribers.iter().filter(|node| !is_online || !remote.subscriptions.has_muted(**node))
-            {
+            for node in remote.subscriptions.followers().iter().filter(|node| !is_online || !remote.subscriptions.has_muted(**node)) {
                 batches.add(*node, PeerMessage::Ephemeral { room, event: event.clone(), except: None });
             }
         }
@@ -310,5 +321,17 @@ impl Subscribers {
         for (worker, _) in &entry.workers {
             self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Both limits are size classes of the allocator.
+    #[test]
+    fn subscription_to_a_remote_room_stays_small() {
+        assert!(size_of::<Entry>() <= 192, "an entry takes {} bytes", size_of::<Entry>());
+        assert!(size_of::<RemoteEntry>() <= 80, "a remote entry takes {} bytes", size_of::<RemoteEntry>());
     }
 }

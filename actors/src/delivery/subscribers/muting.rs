@@ -13,7 +13,7 @@ use schema::peer::{PeerMessage, UserFilter};
 use schema::server::Online;
 use schema::{RoomId, ServerEvent};
 
-use super::{Entry, Subscribers};
+use super::{Counter, Entry, Subscribers};
 use crate::delivery::worker_queue::EncodedEvent;
 
 /// Maximum rooms in one message.
@@ -27,8 +27,10 @@ pub(super) struct Muting {
     pub is_muted: bool,
     /// Typing notices and receipts since the last probe, join or `show`.
     signals: u8,
-    /// The latest probe and the number of workers that it was sent to, unless a connection has joined or shown the room since.
-    probe: Option<(EncodedEvent, u32)>,
+    /// The latest probe, unless a connection has joined or shown the room since.
+    probe: Option<EncodedEvent>,
+    /// The number of workers that `probe` was sent to.
+    probed_workers: u32,
 }
 
 /// The subscriber's side.
@@ -39,7 +41,7 @@ impl Subscribers {
         let Some(entry) = shard.get_mut(&room) else { return };
         entry.broadcasts += 1;
         entry.on_ephemeral();
-        if let Some(view) = entry.view.as_deref_mut() {
+        if let Some(view) = entry.view.as_mut() {
             view.online = count;
         }
         let event = EncodedEvent::new(ServerEvent::Online(Online { room, count }));
@@ -57,9 +59,9 @@ impl Subscribers {
     }
 
     fn set_probe(&self, room: RoomId, entry: &mut Entry, event: EncodedEvent) {
-        if let Some(remote) = entry.remote.as_deref_mut()
-            && remote.muting.probe.replace((event, entry.workers.len() as u32)).is_none()
-        {
+        let Some(remote) = entry.remote.as_deref_mut() else { return };
+        remote.muting.probed_workers = entry.workers.len() as u32;
+        if remote.muting.probe.replace(event).is_none() {
             self.probed_rooms.lock().push(room);
         }
     }
@@ -116,21 +118,21 @@ impl Entry {
     /// Returns the owner that must be told.
     fn mute_if_ignored(&mut self) -> Option<NodeId> {
         let remote = self.remote.as_deref_mut()?;
-        let (probe, workers) = remote.muting.probe.take()?;
+        let probe = remote.muting.probe.take()?;
         let owner = remote.subscriptions.owner()?;
-        if probe.times_ignored() < workers || self.pending_joins > 0 {
+        if probe.times_ignored() < remote.muting.probed_workers || self.pending_joins > 0 {
             return None;
         }
         // Reported as unknown, because it is no longer updated.
-        self.view.as_deref_mut()?.online = 0;
+        self.view.as_mut()?.online = 0;
         remote.muting.is_muted = true;
         Some(owner)
     }
 
     /// Takes the count from a `Join` response, for which the owner has unmuted the room. `broadcasts` is from the time of the request.
-    pub(super) fn accept_count(&mut self, count: u32, broadcasts: u64) {
+    pub(super) fn accept_count(&mut self, count: u32, broadcasts: Counter) {
         if let Some(remote) = self.remote.as_deref_mut().filter(|remote| remote.muting.is_muted)
-            && let Some(view) = self.view.as_deref_mut()
+            && let Some(view) = self.view.as_mut()
         {
             view.online = count;
             // A newer count may have overtaken the response. The join then unmutes the room again, which fetches it.
@@ -153,9 +155,7 @@ impl Subscribers {
         let Some(entry) = shard.get_mut(&room) else { return };
         let Some(remote) = entry.remote.as_deref_mut() else { return };
         remote.subscriptions.unmute(subscriber);
-        if let Some(view) =
-            entry.view.as_deref().filter(|view| view.online > 0 && remote.subscriptions.remote_subscribers.contains(&subscriber))
-        {
+        if let Some(view) = entry.view.as_ref().filter(|view| view.online > 0 && remote.subscriptions.followers().contains(&subscriber)) {
             let event = ServerEvent::Online(Online { room, count: view.online });
             self.peers.send(subscriber, &PeerMessage::Ephemeral { room, event, except: None });
         }

@@ -18,8 +18,8 @@ use schema::peer::{JoinedRoom, PeerRequest, PeerResponse, RoomJoin, SessionRoom}
 use schema::{RoomId, SlotId};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::Subscribers;
 use super::join::PendingJoin;
+use super::{Counter, Subscribers};
 use crate::history::{PrefetchedTail, Reader, View, replayed_range};
 use crate::routing::{FRAME_BYTES, STALL_SECONDS};
 
@@ -70,7 +70,7 @@ impl PreparedJoins<'_> {
 #[derive(Clone, Copy)]
 struct AwaitedView {
     request_id: u64,
-    broadcasts: u64,
+    broadcasts: Counter,
 }
 
 /// The subscriber's side.
@@ -196,7 +196,7 @@ impl PendingJoin<'_> {
                 && remote.subscriptions.pending_subscription() == Some((owner, awaited.request_id))
             {
                 remote.subscriptions.on_subscribed(owner, None, view.head, awaited.request_id);
-                entry.view = Some(Box::new(view));
+                entry.view = Some(view);
                 entry.wake_joins();
             }
         });
@@ -269,7 +269,7 @@ async fn load_slot(reader: &Reader, slot: SlotId, table: u64, joins: &[&PendingJ
 impl PendingJoin<'_> {
     fn head_if_unread(&self, request: &RoomJoin) -> Option<u64> {
         let read_ordinal = request.read_ordinal?;
-        self.with(|entry| entry.view.as_deref().filter(|view| view.ordinal > read_ordinal).map(|view| view.head))
+        self.with(|entry| entry.view.as_ref().filter(|view| view.ordinal > read_ordinal).map(|view| view.head))
     }
 
     fn serve(&self, reader: &Reader, subscriber: NodeId, request: &RoomJoin, arrived: Instant) -> Option<JoinedRoom> {
@@ -277,7 +277,7 @@ impl PendingJoin<'_> {
             return None;
         }
         let (head, online, view) = self.with(|entry| {
-            let view = entry.view.as_deref()?;
+            let view = entry.view.as_ref()?;
             if let Some(remote) = entry.remote.as_deref_mut().filter(|_| request.unmute) {
                 remote.subscriptions.unmute(subscriber);
             }

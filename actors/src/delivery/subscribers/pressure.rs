@@ -142,7 +142,7 @@ impl Subscribers {
         let Some(remote) = shard.get(&room).and_then(|entry| entry.remote.as_ref()) else { return 0.0 };
         let reports = self.pressure.remote.lock();
         let current =
-            remote.subscriptions.remote_subscribers.iter().filter_map(|node| reports.get(node)).filter(|(_, until_ms)| now_ms < *until_ms);
+            remote.subscriptions.followers().iter().filter_map(|node| reports.get(node)).filter(|(_, until_ms)| now_ms < *until_ms);
         pressure_of(current.map(|(delay_ms, _)| *delay_ms).max().unwrap_or(0))
     }
 }

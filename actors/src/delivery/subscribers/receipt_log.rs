@@ -1,11 +1,13 @@
 //! Pure. A room's latest messages and its members' last receipts, from which follow the authors that a new receipt concerns.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 
 use schema::peer::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 use schema::server::ReadMark;
 use schema::viewer::ReadCount;
 use schema::{Event, EventBody, UserId};
+
+use super::receipt_positions::Positions;
 
 /// The messages that a small room tracks. A receipt that reaches back further goes to all members.
 const SMALL_MESSAGES_MAX: usize = 16;
@@ -17,10 +19,11 @@ pub(crate) struct ReceiptLog {
     messages: VecDeque<MessageReceipts>,
     /// Invariant: `messages` holds every undeleted message after this seq.
     complete_after: u64,
-    /// Each member's (read seq, delivered seq).
-    positions: HashMap<UserId, (u64, u64)>,
+    positions: Positions,
     /// Whether `positions` includes the stored receipts, so that the counts are totals.
     is_loaded: bool,
+    /// Whether no event or receipt has arrived since the last `sweep`.
+    is_quiet: bool,
 }
 
 impl ReceiptLog {
@@ -47,7 +50,14 @@ impl ReceiptLog {
         own.map(MessageReceipts::count).collect()
     }
 
+    /// Returns true if the log has been quiet since the previous call and should be dropped. Each member's next receipt then goes to all
+    /// members, once. A loaded log stays, because authors would lose their counts.
+    pub fn sweep(&mut self) -> bool {
+        std::mem::replace(&mut self.is_quiet, true) && !self.is_loaded
+    }
+
     pub fn apply(&mut self, event: &Event) {
+        self.is_quiet = false;
         match event.body {
             EventBody::Message(_) => {
                 if self.messages.len() >= if self.is_loaded { LARGE_MESSAGES_MAX } else { SMALL_MESSAGES_MAX } {
@@ -58,7 +68,7 @@ impl ReceiptLog {
             EventBody::Delete { target, .. } => self.messages.retain(|message| message.seq != target),
             // A former member's receipts stop counting.
             EventBody::Member { user, role: None, .. } => {
-                let Some(to) = self.positions.remove(&user) else { return };
+                let Some(to) = self.positions.remove(user) else { return };
                 for message in &mut self.messages {
                     let (is_read, is_delivered) = ReceiptAdvance { user, from: (0, 0), to }.covers(message);
                     message.read = message.read.saturating_sub(is_read.into());
@@ -71,11 +81,12 @@ impl ReceiptLog {
 
     /// Records receipts, and returns them with the messages that they newly cover. A repeated receipt is not counted again.
     pub fn record(&mut self, marks: impl IntoIterator<Item = ReadMark>, is_large: bool) -> ReceiptBatch {
+        self.is_quiet = false;
         let mut receipts = Vec::new();
         let mut is_complete = true;
         let mut is_covered = vec![false; self.messages.len()];
         for ReadMark { user, seq, delivered, .. } in marks {
-            let position = self.positions.entry(user).or_default();
+            let position = self.positions.entry(user);
             let receipt = ReceiptAdvance { user, from: *position, to: (position.0.max(seq), position.1.max(delivered)) };
             *position = receipt.to;
             let starts = [(receipt.from.0, receipt.to.0), (receipt.from.1, receipt.to.1)].into_iter().filter(|(from, to)| from < to);
@@ -134,6 +145,18 @@ mod tests {
         assert_eq!(counts(log.record([mark(2, 12, 12)], false)), Some(vec![(12, 1, 1)]));
         (13..=13 + SMALL_MESSAGES_MAX as u64).for_each(|seq| log.apply(&message(seq, 1)));
         assert_eq!(counts(log.record([mark(2, 20, 20)], false)), None, "the message at 13 has left the log");
+    }
+
+    #[test]
+    fn log_without_counts_is_dropped_after_a_whole_quiet_period() {
+        let mut log = ReceiptLog::starting_after(0);
+        assert!(!log.sweep());
+        log.apply(&message(1, 1));
+        assert!(!log.sweep());
+        log.record([mark(2, 1, 1)], false);
+        assert_eq!([log.sweep(), log.sweep()], [false, true]);
+        let mut loaded = ReceiptLog::loaded(&[message(1, 1)], [mark(2, 1, 1)]);
+        assert_eq!([loaded.sweep(), loaded.sweep()], [false, false]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::peer::{PeerMessage, ReceiptAdvance, ReceiptBatch, UserFilter};
@@ -16,6 +17,8 @@ use crate::history::View;
 
 /// A load is abandoned once this many events or receipts wait for it. The next receipt starts another.
 const WAITING_MAX: usize = 65_536;
+/// Every log is visited once in this time, so it is dropped after one to two times this without activity.
+const SWEEP_SECONDS: usize = 120;
 
 pub(super) enum Receipts {
     Ready(ReceiptLog),
@@ -37,7 +40,7 @@ impl Entry {
     /// Must be called before the events are applied to the view. A room of two needs no log: a receipt concerns the other member.
     pub(super) fn log_for_receipts(&mut self, fresh: &[&Arc<Event>]) {
         let is_owner = self.remote.as_ref().is_none_or(|remote| remote.subscriptions.owner().is_none());
-        if let Some(view) = self.view.as_deref().filter(|view| self.receipts.is_none() && is_owner && view.members > 2) {
+        if let Some(view) = self.view.as_ref().filter(|view| self.receipts.is_none() && is_owner && view.members > 2) {
             self.receipts = Some(Receipts::starting_at(view));
         }
         match self.receipts.as_deref_mut() {
@@ -56,7 +59,7 @@ impl Subscribers {
     pub(in crate::delivery) fn route_receipts(&self, Read { room, marks: markers }: Read) -> Option<u64> {
         let mut shard = self.shard(room).lock();
         let entry = shard.get_mut(&room)?;
-        let view = entry.view.as_deref()?;
+        let view = entry.view.as_ref()?;
         let head = view.head;
         let is_large = view.members > RECEIPT_MEMBERS_MAX;
         if entry.receipts.is_none() && view.members > 2 {
@@ -110,6 +113,20 @@ impl Subscribers {
         };
         if !counts.is_empty() {
             self.send(connection, ServerEvent::ReadCounts(ReadCounts { room, counts }));
+        }
+    }
+
+    /// Frees the logs of quiet rooms, which would otherwise last while any member is connected. Must be called once a second.
+    pub(crate) fn drop_quiet_receipt_logs(&self) {
+        let first = self.receipt_sweeps.fetch_add(1, Relaxed) % SWEEP_SECONDS;
+        for shard in self.shards.iter().skip(first).step_by(SWEEP_SECONDS) {
+            for entry in shard.lock().values_mut() {
+                if let Some(Receipts::Ready(log)) = entry.receipts.as_deref_mut()
+                    && log.sweep()
+                {
+                    entry.receipts = None;
+                }
+            }
         }
     }
 

@@ -7,17 +7,17 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Work;
-use schema::hash::FastMap;
 use schema::peer::{PeerMessage, UserFilter};
 use schema::server::Online;
 use schema::timing::Backoff;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, SlotId, limits};
 use tokio::sync::Notify;
+use tokio::sync::futures::OwnedNotified;
 
 use super::join::PendingJoin;
 use super::muting::Muting;
 use super::remote_state::{EventsAction, RemoteSubscriptions, ViewAction};
-use super::{Entry, Outgoing, Subscribers, shards_of};
+use super::{Entry, Outgoing, Shard, Subscribers, shards_of};
 use crate::history::{Confirmation, Reader, View};
 use crate::routing::{FRAME_BYTES, Peers};
 use crate::telemetry::metrics::metrics;
@@ -43,11 +43,18 @@ pub struct SubscribeRequest {
 #[derive(Default)]
 pub(super) struct RemoteEntry {
     pub subscriptions: RemoteSubscriptions,
-    /// Notified when the owner responds, the room becomes local, or the broadcast head moves.
-    pub progress: Arc<Notify>,
+    /// Notified when the owner responds, the room becomes local, or the broadcast head moves. Exists only while a join is pending.
+    pub progress: Option<Arc<Notify>>,
     pub muting: Muting,
     /// The latest request that was sent as `Subscribe`.
     pub sent_request: u64,
+}
+
+impl RemoteEntry {
+    /// The caller must hold a `PendingJoin` of the room while it waits.
+    pub fn next_progress(&mut self) -> OwnedNotified {
+        self.progress.get_or_insert_default().clone().notified_owned()
+    }
 }
 
 /// Sends applied events to remote subscribers, in frames of bounded size that are encoded once.
@@ -81,7 +88,7 @@ pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, to: &RemoteSubscriptio
         );
     }
     let except = except.and_then(|connection| peers.remote_connection(connection));
-    for node in &to.remote_subscribers {
+    for node in to.followers() {
         let except = except.filter(|(connection_node, _)| connection_node == node).map(|(_, connection)| connection);
         peers.send(*node, &PeerMessage::Ephemeral { room, event: event.clone(), except });
     }
@@ -129,7 +136,7 @@ impl Subscribers {
     pub fn remove_remote_subscriber(&self, room: RoomId, subscriber: NodeId) {
         let mut shard = self.shard(room).lock();
         if let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_mut()) {
-            remote.subscriptions.remote_subscribers.retain(|node| *node != subscriber);
+            remote.subscriptions.remove_follower(subscriber);
             self.release_if_idle(&mut shard, room);
         }
     }
@@ -140,8 +147,8 @@ impl Subscribers {
             let mut shard = shard.lock();
             let mut rooms: Vec<RoomId> = Vec::new();
             for (room, entry) in shard.iter_mut() {
-                if let Some(remote) = entry.remote.as_mut().filter(|remote| remote.subscriptions.remote_subscribers.contains(&node)) {
-                    remote.subscriptions.remote_subscribers.retain(|other| *other != node);
+                if let Some(remote) = entry.remote.as_mut().filter(|remote| remote.subscriptions.followers().contains(&node)) {
+                    remote.subscriptions.remove_follower(node);
                     rooms.push(*room);
                 }
             }
@@ -156,7 +163,7 @@ impl PendingJoin<'_> {
         let peers = &self.subscribers.peers;
         let room = self.room;
         self.with(|entry| {
-            let Some(view) = entry.view.as_deref() else { return false };
+            let Some(view) = entry.view.as_ref() else { return false };
             let since: Vec<Arc<Event>> =
                 reader.local_tail(room).unwrap_or_default().into_iter().filter(|e| e.seq > head && e.seq <= view.head).collect();
             if since.len() as u64 != view.head - head {
@@ -185,7 +192,7 @@ impl PendingJoin<'_> {
             if std::mem::replace(&mut remote.sent_request, request_id) != request_id {
                 self.subscribers.peers.send(owner, &PeerMessage::Subscribe { room, known: None, request_id, view: None });
             }
-            Ok(remote.progress.clone().notified_owned())
+            Ok(remote.next_progress())
         });
         let timed_out = |_| {
             // The next join asks again, because an owner that cannot serve a request does not answer it.
@@ -216,7 +223,7 @@ impl Subscribers {
             .and_then(|entry| Some((entry.on_subscribed(owner, view.head, request_id)?, entry)));
         let Some((action, entry)) = action.filter(|(action, _)| *action != ViewAction::Unwanted) else {
             self.peers.send(owner, &PeerMessage::Unsubscribe { room });
-            return shard.get(&room).into_iter().for_each(Entry::wake_joins);
+            return shard.get(&room).into_iter().for_each(|entry| entry.wake_joins());
         };
         if action == ViewAction::Disconnect {
             let mut outgoing = Outgoing::default();
@@ -228,7 +235,7 @@ impl Subscribers {
         let online = view.online;
         if action != ViewAction::Keep {
             debug_assert!(entry.view.as_ref().is_none_or(|old| old.head <= view.head), "the broadcast head of room {room} fell");
-            entry.view = Some(Box::new(view));
+            entry.view = Some(view);
         }
         if online > 0 && online != last_online {
             self.push_ephemeral(entry, room, ServerEvent::Online(Online { room, count: online }), None);
@@ -320,7 +327,7 @@ impl Subscribers {
     }
 }
 
-fn subscribed_rooms(shard: &mut FastMap<RoomId, Entry>, filter: &impl Fn(RoomId) -> bool) -> Vec<RoomId> {
+fn subscribed_rooms(shard: &mut Shard, filter: &impl Fn(RoomId) -> bool) -> Vec<RoomId> {
     let mut rooms = Vec::new();
     shard.retain(|room, entry| !filter(*room) || !entry.is_idle());
     for (room, entry) in shard.iter_mut().filter(|(room, _)| filter(**room)) {
@@ -335,10 +342,10 @@ fn subscribed_rooms(shard: &mut FastMap<RoomId, Entry>, filter: &impl Fn(RoomId)
 impl Entry {
     /// Builds a subscription request from the local head.
     pub(super) fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
-        PeerMessage::Subscribe { room, known: self.head(), request_id, view: self.view.as_deref().cloned().map(Into::into) }
+        PeerMessage::Subscribe { room, known: self.head(), request_id, view: self.view.clone().map(Into::into) }
     }
     pub(super) fn head(&self) -> Option<u64> {
-        self.view.as_deref().map(|view| view.head)
+        self.view.as_ref().map(|view| view.head)
     }
     fn on_subscribed(&mut self, sender: NodeId, owner_head: u64, request_id: u64) -> Option<ViewAction> {
         let local_head = self.head();
@@ -349,6 +356,10 @@ impl Entry {
         Some(self.remote.as_mut()?.subscriptions.on_events(sender, local_head, first, request_id))
     }
     pub(super) fn wake_joins(&self) {
-        self.remote.as_ref().filter(|_| self.pending_joins > 0).inspect(|remote| remote.progress.notify_waiters());
+        if self.pending_joins > 0
+            && let Some(progress) = self.remote.as_ref().and_then(|remote| remote.progress.as_ref())
+        {
+            progress.notify_waiters();
+        }
     }
 }

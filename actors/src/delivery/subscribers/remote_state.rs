@@ -4,19 +4,28 @@
 //! Invariant: a subscriber broadcasts a room's events without a gap, or disconnects its clients. If events do not continue its head, it
 //! requests them from that head, so a lost peer message loses no data.
 
+use std::num::NonZeroU64;
+
 use cluster::NodeId;
 use schema::peer::UserFilter;
 
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct RemoteSubscriptions {
-    /// The nodes that subscribe to this room, which this node owns.
-    pub remote_subscribers: Vec<NodeId>,
+struct Followers {
+    /// The nodes that subscribe to this room.
+    nodes: Vec<NodeId>,
     /// The nodes where no connection displays the room, each with its connected members. A former follower stays until it subscribes again.
     muted: Vec<(NodeId, UserFilter)>,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct RemoteSubscriptions {
+    /// Set only on the room's owner.
+    followers: Option<Box<Followers>>,
     /// The remote owner that this node subscribes to.
     owner: Option<NodeId>,
-    /// The ID of the unconfirmed request. A response to an older one does not count: the owner may have dropped the subscription since.
-    pending_request: Option<u64>,
+    /// The ID of the unconfirmed request; IDs start at 1. A response to an older one does not count, because the owner may have dropped the
+    /// subscription since.
+    pending_request: Option<NonZeroU64>,
     /// The owner reported that the room does not exist.
     is_missing: bool,
 }
@@ -53,27 +62,44 @@ impl RemoteSubscriptions {
         self.owner
     }
 
+    /// The nodes that subscribe to this room, which this node owns.
+    pub(super) fn followers(&self) -> &[NodeId] {
+        self.followers.as_ref().map_or(&[], |followers| followers.nodes.as_slice())
+    }
+    fn muted(&self) -> &[(NodeId, UserFilter)] {
+        self.followers.as_ref().map_or(&[], |followers| followers.muted.as_slice())
+    }
     pub(super) fn add_follower(&mut self, node: NodeId) {
-        if !self.remote_subscribers.contains(&node) {
-            self.remote_subscribers.push(node);
+        let nodes = &mut self.followers.get_or_insert_default().nodes;
+        if !nodes.contains(&node) {
+            nodes.reserve_exact(1);
+            nodes.push(node);
         }
         self.unmute(node);
     }
+    pub(super) fn remove_follower(&mut self, node: NodeId) {
+        if let Some(followers) = &mut self.followers {
+            followers.nodes.retain(|other| *other != node);
+        }
+    }
     pub(super) fn mute(&mut self, node: NodeId, members: UserFilter) {
         self.unmute(node);
-        self.muted.reserve_exact(1);
-        self.muted.push((node, members));
+        let muted = &mut self.followers.get_or_insert_default().muted;
+        muted.reserve_exact(1);
+        muted.push((node, members));
     }
     pub(super) fn unmute(&mut self, node: NodeId) {
-        self.muted.retain(|(other, _)| *other != node);
+        if let Some(followers) = &mut self.followers {
+            followers.muted.retain(|(other, _)| *other != node);
+        }
     }
     pub(super) fn has_muted(&self, node: NodeId) -> bool {
-        self.muted.iter().any(|(other, _)| *other == node)
+        self.muted().iter().any(|(other, _)| *other == node)
     }
     /// The followers where a connection may display the room, or belong to one of `users`.
     pub(super) fn followers_for(&self, users: UserFilter) -> Vec<NodeId> {
-        let is_excluded = |node: &NodeId| self.muted.iter().any(|(other, members)| other == node && !members.intersects(users));
-        self.remote_subscribers.iter().copied().filter(|node| !is_excluded(node)).collect()
+        let is_excluded = |node: &NodeId| self.muted().iter().any(|(other, members)| other == node && !members.intersects(users));
+        self.followers().iter().copied().filter(|node| !is_excluded(node)).collect()
     }
 
     /// Starts a subscription for a room that has no local view. Returns the ID of the pending request, which is `request_id` if there was
@@ -83,22 +109,23 @@ impl RemoteSubscriptions {
             return None;
         }
         self.owner = Some(owner);
-        Some(*self.pending_request.get_or_insert(request_id))
+        self.pending_request = self.pending_request.or(NonZeroU64::new(request_id));
+        self.pending_request.map(NonZeroU64::get)
     }
 
     /// Restarts the subscription with `owner`, where `None` is this node. Returns the node to send the request to.
     pub fn reset(&mut self, owner: Option<NodeId>, request_id: u64) -> Option<NodeId> {
-        self.pending_request = owner.map(|_| request_id);
+        self.pending_request = owner.and(NonZeroU64::new(request_id));
         self.owner = owner;
         if owner.is_some() {
-            self.remote_subscribers.clear();
+            self.followers = None;
         }
         owner
     }
 
     /// The owner and ID of an unconfirmed request. It must be resent, because the owner may have released the room or failed to read it.
     pub fn pending_subscription(&self) -> Option<(NodeId, u64)> {
-        self.owner.zip(self.pending_request)
+        self.owner.zip(self.pending_request.map(NonZeroU64::get))
     }
 
     /// `local_head` is the local broadcast head and `first` is the first seq received. `request_id` is used if a new request is needed.
@@ -108,7 +135,7 @@ impl RemoteSubscriptions {
         }
         match (local_head, first) {
             (Some(local_head), Some(first)) if first > local_head + 1 => {
-                self.pending_request = Some(request_id);
+                self.pending_request = NonZeroU64::new(request_id);
                 EventsAction::Resubscribe(local_head)
             }
             _ => EventsAction::Broadcast,
@@ -120,7 +147,7 @@ impl RemoteSubscriptions {
         if !self.is_subscribed_to(sender) {
             return ViewAction::Unwanted;
         }
-        self.pending_request = self.pending_request.filter(|pending| request_id != 0 && request_id != *pending);
+        self.pending_request = self.pending_request.filter(|pending| request_id != 0 && request_id != pending.get());
         match local_head {
             Some(local_head) if local_head > owner_head => ViewAction::Keep,
             Some(local_head) if local_head < owner_head => ViewAction::Disconnect,
@@ -196,10 +223,11 @@ mod tests {
 
     #[test]
     fn remote_subscribers_are_retained_until_the_room_moves() {
-        let mut state = RemoteSubscriptions { remote_subscribers: vec![B], ..RemoteSubscriptions::default() };
+        let mut state = RemoteSubscriptions::default();
+        state.add_follower(B);
         state.reset(None, 3);
-        assert_eq!(state.remote_subscribers, [B]);
+        assert_eq!(state.followers(), [B]);
         state.reset(Some(A), 3);
-        assert!(state.remote_subscribers.is_empty());
+        assert!(state.followers().is_empty());
     }
 }

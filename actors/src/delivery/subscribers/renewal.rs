@@ -4,13 +4,12 @@ use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
 
 use cluster::NodeId;
-use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use schema::server::{Behind, Typing};
 use schema::{RoomId, ServerEvent, SlotId};
 
 use super::muting::Muting;
-use super::{Entry, Subscribers, shards_of};
+use super::{Entry, Shard, Subscribers, shards_of};
 use crate::delivery::worker_queue::EncodedEvent;
 use crate::history::Reader;
 use crate::routing::MessageBatches;
@@ -136,14 +135,7 @@ impl Subscribers {
         self.send_requests(batches);
     }
 
-    fn check_shard(
-        &self,
-        shard: &FastMap<RoomId, Entry>,
-        check: Check,
-        linked: &[NodeId],
-        due: &mut Vec<RoomId>,
-        reported: &mut usize,
-    ) -> Found {
+    fn check_shard(&self, shard: &Shard, check: Check, linked: &[NodeId], due: &mut Vec<RoomId>, reported: &mut usize) -> Found {
         let mut found = Found::NoSubscription;
         for (room, entry) in shard {
             let Some(subscriptions) = entry.remote.as_ref().map(|remote| &remote.subscriptions) else { continue };

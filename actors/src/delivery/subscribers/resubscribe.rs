@@ -60,7 +60,7 @@ impl Subscribers {
     pub(crate) fn confirm_if_unchanged(&self, reader: &Reader, request: &Resubscription, batches: &mut MessageBatches) -> Option<u32> {
         let mut shard = self.shard(request.room).lock();
         let entry = shard.get_mut(&request.room).filter(|_| reader.owner(request.room).is_none())?;
-        let view = entry.view.as_deref().filter(|view| view.head == request.view.head)?;
+        let view = entry.view.as_ref().filter(|view| view.head == request.view.head)?;
         batches.add(
             request.subscriber,
             PeerMessage::Subscribed { room: request.room, view: view.clone().into(), request_id: request.request_id },

@@ -14,7 +14,7 @@ impl Subscribers {
         for shard in &self.shards {
             for (room, entry) in shard.lock().iter() {
                 if entry.audience.is_some() {
-                    rooms.push((*room, entry.view.as_deref().and_then(|view| view.settings.workspace)));
+                    rooms.push((*room, entry.view.as_ref().and_then(|view| view.settings.workspace)));
                 }
             }
         }

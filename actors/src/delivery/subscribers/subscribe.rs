@@ -82,7 +82,7 @@ impl Subscribers {
 
 impl PendingJoin<'_> {
     fn with_audience<T>(&self, update: impl FnOnce(&mut Audience, Option<&View>) -> T) -> T {
-        self.with(|entry| update(entry.audience.as_deref_mut().expect("a pending join keeps the audience"), entry.view.as_deref()))
+        self.with(|entry| update(entry.audience.as_deref_mut().expect("a pending join keeps the audience"), entry.view.as_ref()))
     }
 
     fn try_start(&self, request: ViewerRequest, checked_bans: Option<u64>, arrived: Instant, node: NodeInfo) -> Step {
@@ -97,7 +97,7 @@ impl PendingJoin<'_> {
                 return Step::Refused;
             }
             let is_current = audience.confirmed_at.is_some_and(|at| at + CONFIRMATION_TTL >= arrived);
-            let Some(view) = entry.view.as_deref().filter(|_| is_admitted && is_current && audience.is_ready()) else {
+            let Some(view) = entry.view.as_ref().filter(|_| is_admitted && is_current && audience.is_ready()) else {
                 return Step::Refresh(Confirmation::Recent);
             };
             // The client may have been ahead on another node. Only a verified head proves that its position does not exist.
