@@ -8,8 +8,8 @@ use schema::RoomId;
 
 use super::adapter::Adapter;
 use super::decoder::{Decoder, Source};
-use super::ledger::{Ledger, Policy};
-use super::sockets::Sockets;
+use super::ledger::Ledger;
+use super::sockets::{EVENTS_MAX, Sockets};
 use super::{Connection, Counts, Input, hubbub, now_us};
 use crate::client::Target;
 use crate::load::progress;
@@ -98,7 +98,7 @@ impl Clients {
 
     /// Sends `count` posts of the room's first member in one write.
     pub fn post(&mut self, room: usize, count: usize, due_us: u64) -> Result<()> {
-        let author = self.ledger.rooms[room].author.with_context(|| format!("room {room} has no member"))?;
+        let author = self.author(room)?;
         (0..count).for_each(|_| self.ledger.offer(author, room, due_us));
         self.flush(author)
     }
@@ -138,6 +138,36 @@ impl Clients {
                 self.step(Duration::ZERO)?;
                 next_read = Instant::now() + Duration::from_millis(1);
             }
+        }
+        Ok(())
+    }
+
+    /// Sends posts that are due, with one write for each author. A generator that falls behind thus gets cheaper, and catches up.
+    pub(crate) fn post_together(&mut self, start_us: u64, arrivals: &[Arrival]) -> Result<()> {
+        let due_us = |arrival: &Arrival| start_us + arrival.at.as_micros() as u64;
+        for arrival in arrivals {
+            let author = self.author(arrival.room)?;
+            self.ledger.offer(author, arrival.room, due_us(arrival));
+        }
+        for arrival in arrivals {
+            self.ledger.counts.send_delays.record(now_us().saturating_sub(due_us(arrival)));
+            self.flush(self.author(arrival.room)?)?;
+        }
+        Ok(())
+    }
+
+    fn author(&self, room: usize) -> Result<usize> {
+        self.ledger.rooms[room].author.with_context(|| format!("room {room} has no member"))
+    }
+
+    /// Like [`Self::step`], but continues until every connection that had input was read once.
+    pub(crate) fn read_all(&mut self, timeout: Duration) -> Result<()> {
+        self.step(timeout)?;
+        for _ in 0..self.ledger.members.len() / EVENTS_MAX {
+            if !self.sockets.has_more() {
+                break;
+            }
+            self.step(Duration::ZERO)?;
         }
         Ok(())
     }
@@ -202,8 +232,8 @@ impl Clients {
         if let Some((member, stop)) = failed.into_iter().next() {
             return Err(stop).context(format!("member {member}"));
         }
-        if self.ledger.policy == Policy::Recover && Instant::now() >= self.next_sweep {
-            (0..self.ledger.members.len()).try_for_each(|member| self.flush(member))?;
+        if !self.ledger.waiting.is_empty() && Instant::now() >= self.next_sweep {
+            std::mem::take(&mut self.ledger.waiting).into_iter().try_for_each(|member| self.flush(member))?;
             self.next_sweep = Instant::now() + SWEEP;
         }
         Ok(())

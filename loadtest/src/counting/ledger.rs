@@ -1,16 +1,15 @@
 //! The protocol state of a benchmark's members, without I/O. It counts what they send and receive, and checks every delivery.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::BytesMut;
 use schema::{Cmid, ErrorCode, RoomId};
-use uuid::Uuid;
 
 use super::adapter::{Adapter, Kind};
 use super::cursor::Cursor;
 use super::decoder::{Batch, Decoder, Update};
-use super::outbox::Outbox;
+use super::outbox::{IN_FLIGHT_MAX, Outbox};
 use super::room::{Checksum, Room};
 use super::text::{self, Finder};
 use super::{Connection, Counts, hubbub, now_us};
@@ -57,6 +56,8 @@ struct Subscription {
 
 pub struct Ledger {
     pub policy: Policy,
+    /// The most posts that a member has in flight under [`Policy::Recover`].
+    pub retry_window: usize,
     /// Bytes that are added to the text of each post.
     pub padding: usize,
     /// Whether `counts.deliveries` includes the deliveries to members who post.
@@ -64,6 +65,8 @@ pub struct Ledger {
     pub counts: Counts,
     pub rooms: Vec<Room>,
     pub members: Vec<Member>,
+    /// The members who wait for the time to retry a post or a page.
+    pub(super) waiting: BTreeSet<usize>,
     adapter: Adapter,
     room_indexes: HashMap<RoomId, usize>,
     finder: Finder,
@@ -87,11 +90,13 @@ impl Ledger {
     pub(super) fn new(adapter: Adapter) -> Self {
         Self {
             policy: Policy::Strict,
+            retry_window: IN_FLIGHT_MAX,
             padding: 0,
             times_authors: true,
             counts: Counts::default(),
             rooms: adapter.rooms.iter().map(|_| Room::default()).collect(),
             members: Vec::new(),
+            waiting: BTreeSet::new(),
             room_indexes: adapter.rooms.iter().copied().zip(0..).collect(),
             adapter,
             finder: Finder::default(),
@@ -144,7 +149,9 @@ impl Ledger {
     /// Queues a post, which the member's next write sends.
     pub fn offer(&mut self, member: usize, room: usize, due_us: u64) {
         self.counts.offered += 1;
-        self.members[member].outbox.offer(room, self.adapter.rooms[room], Cmid(Uuid::now_v7()), due_us);
+        // `Uuid::now_v7` would make a system call for its random bits.
+        let cmid = uuid::Builder::from_unix_timestamp_millis(crate::run::unix_us() / 1000, &rand::random()).into_uuid();
+        self.members[member].outbox.offer(room, self.adapter.rooms[room], Cmid(cmid), due_us);
     }
 
     /// Appends the member's due posts and page requests.
@@ -152,15 +159,14 @@ impl Ledger {
         let Member { outbox, subscriptions, .. } = &mut self.members[member];
         let recovers = self.policy == Policy::Recover;
         if !outbox.is_idle() {
-            let now_us = now_us();
-            self.counts.given_up += outbox.send_due(now_us, recovers, |post| {
+            self.counts.given_up += outbox.send_due(now_us(), recovers.then_some(self.retry_window), |post, attempt_us| {
                 let room = &mut self.rooms[post.room];
                 if post.number == 0 {
                     let index = subscriptions.binary_search_by_key(&post.room, |subscription| subscription.room);
                     post.header.after = index.map_or(0, |index| subscriptions[index].position());
                 }
                 if !post.is_uncertain {
-                    post.number = room.next_number(if recovers { now_us } else { post.due_us });
+                    post.number = room.next_number(attempt_us);
                 }
                 text::write(&mut self.text, post.room, post.number);
                 self.text.extend(std::iter::repeat_n('.', self.padding));
@@ -173,11 +179,16 @@ impl Ledger {
         if !self.adapter.acknowledges {
             outbox.forget_sent();
         }
+        if outbox.is_paused() {
+            self.waiting.insert(member);
+        }
         for subscription in subscriptions.iter_mut().take_while(|_| recovers) {
             let needs_page = subscription.is_paused || subscription.position() < subscription.missed;
             if needs_page && subscription.page_at_us <= now_us() {
                 subscription.page_at_us = u64::MAX;
                 hubbub::write_history(out, UNTRACKED_ID, self.adapter.rooms[subscription.room], Some(subscription.position()), PAGE_SIZE);
+            } else if needs_page && subscription.page_at_us != u64::MAX {
+                self.waiting.insert(member);
             }
         }
     }

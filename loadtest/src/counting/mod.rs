@@ -25,7 +25,7 @@ pub use connection::{Connection, Input, Stop, Transport};
 pub use counts::Counts;
 pub use ledger::Policy;
 pub(crate) use ledger::UNTRACKED_ID;
-pub use outbox::WINDOW;
+pub use outbox::{IN_FLIGHT_MAX, WINDOW};
 pub use room::Checksum;
 pub(crate) use sockets::Sockets;
 pub use timer::now_us;

@@ -7,8 +7,8 @@ use schema::{Cmid, RoomId};
 
 /// Without retries, the most posts that a saturating member has unanswered.
 pub const WINDOW: usize = 200;
-/// With retries, the most posts in flight.
-const IN_FLIGHT_MAX: usize = 16;
+/// The most posts that an SDK has in flight.
+pub const IN_FLIGHT_MAX: usize = 16;
 /// A post that is not in flight is given up this long after it was due.
 const GIVE_UP_AFTER_US: u64 = 1_000_000;
 /// A refusal takes one post from the window, and this many acknowledgements give one back.
@@ -33,6 +33,8 @@ pub struct Outbox {
     posts: VecDeque<Post>,
     in_flight: usize,
     paused_until_us: Option<u64>,
+    /// When the last pause ended.
+    resumed_us: u64,
     last_id: u32,
     /// The acknowledgements that would restore the full window.
     deficit: usize,
@@ -52,17 +54,25 @@ impl Outbox {
         self.last_id > 0
     }
 
+    pub(crate) fn is_paused(&self) -> bool {
+        self.paused_until_us.is_some()
+    }
+
     /// Whether another post fits into the window.
     pub fn has_room(&self) -> bool {
         self.posts.len() + self.deficit.div_ceil(ACKS_PER_GROWTH) < WINDOW
     }
 
-    /// Returns how many posts were given up. With `retries`, all posts must be for one room.
-    pub fn send_due(&mut self, now_us: u64, retries: bool, mut send: impl FnMut(&mut Post)) -> u64 {
+    /// Returns how many posts were given up. With a `retry_window`, which limits the posts in flight, all posts must be for one room.
+    /// `send` also gets the start of the attempt: when the post was due, or the end of a later pause.
+    pub fn send_due(&mut self, now_us: u64, retry_window: Option<usize>, mut send: impl FnMut(&mut Post, u64)) -> u64 {
+        let retries = retry_window.is_some();
         if self.paused_until_us.is_some_and(|until_us| self.in_flight > 0 || now_us < until_us) {
             return 0;
         }
-        self.paused_until_us = None;
+        if self.paused_until_us.take().is_some() {
+            self.resumed_us = now_us;
+        }
         let mut given_up = 0;
         while let Some(post) = self.posts.get(self.in_flight) {
             if retries && !post.is_uncertain && now_us > post.due_us + GIVE_UP_AFTER_US {
@@ -70,7 +80,7 @@ impl Outbox {
                 given_up += 1;
                 continue;
             }
-            if retries && self.in_flight == IN_FLIGHT_MAX {
+            if retry_window.is_some_and(|window| self.in_flight >= window) {
                 break;
             }
             let prev = self.in_flight.checked_sub(1).filter(|_| retries).map(|index| self.posts[index].header.cmid);
@@ -79,7 +89,8 @@ impl Outbox {
             let post = &mut self.posts[self.in_flight];
             post.header = RequestHeader { id: self.last_id, prev, ..post.header };
             self.in_flight += 1;
-            send(post);
+            let attempt_us = post.due_us.max(self.resumed_us);
+            send(post, attempt_us);
         }
         given_up
     }
@@ -121,7 +132,7 @@ mod tests {
 
     fn sent(outbox: &mut Outbox, now_us: u64, retries: bool) -> (Vec<RequestHeader>, u64) {
         let mut headers = Vec::new();
-        let given_up = outbox.send_due(now_us, retries, |post| headers.push(post.header));
+        let given_up = outbox.send_due(now_us, retries.then_some(IN_FLIGHT_MAX), |post, _| headers.push(post.header));
         (headers, given_up)
     }
 
@@ -137,6 +148,17 @@ mod tests {
         assert!(sent(&mut outbox, 700, true).0.is_empty());
         let (second, _) = sent(&mut outbox, 800, true);
         assert!(second.len() == IN_FLIGHT_MAX && second.iter().zip(&first[1..]).all(|(again, post)| again.cmid == post.cmid));
+    }
+
+    #[test]
+    fn an_attempt_starts_when_its_post_was_due_or_when_a_pause_ended() {
+        let mut outbox = with_posts(1);
+        let mut attempts = Vec::new();
+        for now_us in [10, 600] {
+            outbox.send_due(now_us, Some(1), |post, attempt_us| attempts.push((post.header.id, attempt_us)));
+            outbox.defer(attempts.last().unwrap().0, 500, false).unwrap();
+        }
+        assert_eq!(attempts, [(2, 1), (3, 600)]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use mio::{Events, Interest, Poll, Token};
 use super::connection::{Connection, Input, Stop};
 use super::timer::Timer;
 
-const EVENTS_MAX: usize = 1024;
+pub(super) const EVENTS_MAX: usize = 1024;
 const READ_BYTES: usize = 256 * 1024;
 const TIMER: Token = Token(usize::MAX);
 

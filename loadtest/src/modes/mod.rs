@@ -93,7 +93,7 @@ enum Mode {
     AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(BenchmarkCommand<peers::Options>),
-    /// Offer 0.5, 1, 2 and 4 times the capacity, then 0.5 again: goodput, latency and recovery, optionally compared with Centrifugo
+    /// Find the capacity of one core, optionally beside Centrifugo or another build, then offer up to four times as much
     Overload(BenchmarkCommand<crate::peers::overload::Options>),
     /// Add, remove, restart or kill nodes under load: failed requests, pauses, reconnects, store reads, peer messages and connection spread
     Elasticity(BenchmarkCommand<elasticity::Options>),

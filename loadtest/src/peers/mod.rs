@@ -168,7 +168,7 @@ impl Options {
             let peer_setup = Setup::new(program, peer_folder.path(), processors, layout, cold);
             let peer_setup = Setup { nodes: self.nodes(), overrides: &self.peer_set, environment: &self.peer_env, ..peer_setup };
             // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
-            let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
+            let peer_testbed = match require_files(2 * layout.connections()).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
                 Ok(testbed) => testbed,
                 Err(error) => {
                     results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
@@ -276,9 +276,9 @@ fn server_cpus(processors: usize) -> &'static [usize] {
     if processors > 1 { &[0] } else { &[] }
 }
 
-/// The generator holds the connections to both servers at once.
-fn require_files(layout: Layout) -> Result<(), Error> {
-    let required = 2 * layout.connections() as u64 + 200;
+/// Checks that the generator may hold this many connections.
+fn require_files(connections: usize) -> Result<(), Error> {
+    let required = connections as u64 + 200;
     let limit = process::raise_open_files();
     ensure!(limit >= required, "{required} open files are required but the limit is {limit}; raise `ulimit -n`");
     Ok(())

@@ -1,27 +1,34 @@
-//! The overload scenario. It finds a server's capacity in rooms of two, offers multiples of it, and then drops the load again.
+//! The overload scenario. It finds the capacity of each server on one core, offers multiples of it, and then drops the load again.
 //!
-//! Posts are offered on a schedule, whatever the server does. Clients retry and page as the SDKs do, and give up on a post that is still not
-//! accepted after a second. The run fails unless both members of each room receive exactly the acknowledged posts, in order.
+//! The run fails unless every member of each room receives exactly the acknowledged posts, in order.
 
+mod generator;
+mod phases;
 mod report;
+mod search;
 mod servers;
+mod step;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use clap::ValueEnum;
 
-use self::report::SLICE_US;
-pub use self::report::{Phase, Report, Run};
+pub use self::report::Report;
+use self::report::{Run, Search, Shape};
+use self::search::RATE_MAX;
+pub use self::servers::Side;
 use self::servers::Target;
-use super::{Layout, parse_pair, require_files, schedule};
-use crate::counting::adapter::Adapter;
-use crate::counting::{Arrival, Clients, Counts, Policy, Wait, now_us};
+use self::step::{Kind, Step};
+use super::{Layout, parse_pair, require_files};
+use crate::measure::Samples;
 use crate::process::{ConfigOverride, parse_override};
 
-const MULTIPLES: [f64; 5] = [0.5, 1.0, 2.0, 4.0, 0.5];
-const FIRST_RATE: f64 = 1_000.0;
-const RATE_STEP: f64 = 1.2;
-const STEP_SECONDS: f64 = 1.0;
+/// The deliveries per second of the first probe.
+const FIRST_DELIVERY_RATE: f64 = 20_000.0;
+const PROBE_SECONDS: f64 = 1.5;
+const PROBE_RESOLUTION: f64 = 1.2;
+const WARM_UP_SECONDS: f64 = 2.0;
 /// The text of a post has four digits for its room.
 const ROOMS_MAX: usize = 9_999;
 
@@ -31,105 +38,168 @@ pub struct Options {
     /// Server binary; it runs in a temporary directory
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
     pub server: PathBuf,
-    /// Cluster sizes to measure; more than one node use a store process, and all share one core
-    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "1,3")]
-    pub nodes: Vec<usize>,
-    /// Also measure Centrifugo, given as `centrifugo=PATH`
+    /// Also measure another Hubbub binary, such as an earlier release
+    #[arg(long, value_name = "PATH")]
+    pub baseline: Option<PathBuf>,
+    /// Also measure Centrifugo, given as `centrifugo=PATH`; several nodes need `redis-server`
     #[arg(long, value_name = "NAME=PATH", value_parser = parse_pair)]
     pub peer: Option<(String, String)>,
-    /// Rooms of two members
-    #[arg(long, value_name = "N", default_value_t = 2_000)]
-    pub rooms: usize,
-    /// Duration of each phase
+    /// Servers to measure [default: all that have a binary]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub sides: Vec<Side>,
+    /// Cluster sizes to measure; the nodes and their store share one core
+    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "1,3")]
+    pub nodes: Vec<usize>,
+    /// Connection counts to measure
+    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "4000")]
+    pub connections: Vec<usize>,
+    /// Room sizes to measure
+    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "2")]
+    pub room_sizes: Vec<usize>,
+    /// Searches for each capacity; the result is their median
+    #[arg(long, value_name = "N", default_value_t = 3)]
+    pub runs: usize,
+    /// How long a rate must hold
+    #[arg(long, value_name = "SECONDS", default_value_t = 30.0)]
+    pub step_seconds: f64,
+    /// A search ends when a rate that held and one that failed are this close
+    #[arg(long, value_name = "PERCENT", default_value_t = 7.0)]
+    pub resolution: f64,
+    /// Start the search at this rate, without short probes
+    #[arg(long, value_name = "POSTS_PER_SECOND")]
+    pub start_rate: Option<f64>,
+    /// Only offer each of these rates for one step, such as for profiling
+    #[arg(long, value_name = "POSTS_PER_SECOND", value_delimiter = ',', conflicts_with_all = ["start_rate", "capacity"])]
+    pub rates: Vec<f64>,
+    /// Use this capacity instead of searching for it
+    #[arg(long, value_name = "POSTS_PER_SECOND", conflicts_with_all = ["start_rate", "capacity_only"])]
+    pub capacity: Option<f64>,
+    /// Do not offer multiples of the capacity
+    #[arg(long)]
+    pub capacity_only: bool,
+    /// How long each multiple of the capacity is offered
     #[arg(long, value_name = "SECONDS", default_value_t = 6.0)]
     pub seconds: f64,
-    /// Use this capacity instead of searching for it
-    #[arg(long, value_name = "POSTS_PER_SECOND")]
-    pub capacity: Option<f64>,
-    /// Override a config key; the value uses TOML syntax
+    /// Override a config key of --server; the value uses TOML syntax
     #[arg(long, value_name = "SECTION.KEY=VALUE", value_parser = parse_override)]
     pub set: Vec<ConfigOverride>,
 }
 
+impl Options {
+    fn validate(&self) -> Result<()> {
+        ensure!(self.seconds > 0.0 && self.seconds <= 60.0, "--seconds must be above 0 and at most 60");
+        ensure!((1.0..=300.0).contains(&self.step_seconds), "--step-seconds must be between 1 and 300");
+        ensure!((1.0..=100.0).contains(&self.resolution), "--resolution must be between 1 and 100");
+        let mut rates = self.rates.iter().chain(&self.capacity).chain(&self.start_rate);
+        ensure!(rates.all(|rate| (10.0..=RATE_MAX).contains(rate)), "a rate must be between 10 and {RATE_MAX} posts per second");
+        ensure!(self.runs > 0, "--runs must be at least 1");
+        ensure!(!self.nodes.contains(&0), "--nodes must be at least 1");
+        ensure!(self.room_sizes.iter().all(|size| *size >= 2), "--room-sizes must be at least 2");
+        ensure!(self.peer.as_ref().is_none_or(|(name, _)| name == "centrifugo"), "the only supported peer is centrifugo");
+        for shape in self.shapes() {
+            ensure!((1..=ROOMS_MAX).contains(&(shape.connections / shape.room_size)), "{shape}: there must be 1 to {ROOMS_MAX} rooms");
+            require_files(shape.connections)?;
+        }
+        self.sides.iter().try_for_each(|side| self.program(*side).map(drop))
+    }
+
+    fn program(&self, side: Side) -> Result<&Path> {
+        match side {
+            Side::NoIndex | Side::Default => Ok(self.server.as_path()),
+            Side::Baseline => self.baseline.as_deref().context("the side `baseline` needs --baseline PATH"),
+            Side::Centrifugo => {
+                self.peer.as_ref().map(|(_, path)| Path::new(path)).context("the side `centrifugo` needs --peer centrifugo=PATH")
+            }
+        }
+    }
+
+    fn selected_sides(&self) -> Vec<Side> {
+        let is_selected = |side: &Side| if self.sides.is_empty() { self.program(*side).is_ok() } else { self.sides.contains(side) };
+        Side::value_variants().iter().copied().filter(is_selected).collect()
+    }
+
+    fn shapes(&self) -> Vec<Shape> {
+        let mut shapes = Vec::new();
+        for &nodes in &self.nodes {
+            for &connections in &self.connections {
+                shapes.extend(self.room_sizes.iter().map(|&room_size| Shape { nodes, connections, room_size }));
+            }
+        }
+        shapes
+    }
+}
+
 /// With more than one of `processors`, the servers are pinned to the first.
 pub fn run(options: &Options, processors: usize) -> Result<Report> {
-    ensure!((1..=ROOMS_MAX).contains(&options.rooms), "--rooms must be between 1 and {ROOMS_MAX}");
-    ensure!(options.seconds > 0.0 && options.seconds <= 60.0, "--seconds must be above 0 and at most 60");
-    ensure!(options.capacity.is_none_or(|rate| (1.0..=200_000.0).contains(&rate)), "--capacity must be between 1 and 200000");
-    ensure!(!options.nodes.contains(&0), "--nodes must be at least 1");
-    ensure!(options.peer.as_ref().is_none_or(|(name, _)| name == "centrifugo"), "the only supported peer is centrifugo");
-    let layout = Layout { rooms: options.rooms, members: 2 };
-    require_files(Layout { members: 1, ..layout })?;
+    options.validate()?;
     let mut runs = Vec::new();
-    for nodes in &options.nodes {
-        let folder = tempfile::tempdir()?;
-        runs.push(measure(options, servers::hubbub(options, *nodes, folder.path(), processors, layout)?)?);
-    }
-    if let Some((_, program)) = &options.peer {
-        let folder = tempfile::tempdir()?;
-        runs.push(measure(options, servers::centrifugo(program.as_ref(), folder.path(), processors, layout)?)?);
-    }
-    Ok(Report { rooms: options.rooms, runs })
-}
-
-fn measure(options: &Options, (target, adapter): (Target, Adapter)) -> Result<Run> {
-    let run_phases = || {
-        let mut clients = Clients::new(adapter)?;
-        clients.ledger.policy = Policy::Recover;
-        clients.join(0..2 * options.rooms)?;
-        let capacity = match options.capacity {
-            Some(capacity) => capacity,
-            None => find_capacity(&target.name, &mut clients)?,
-        };
-        let mut phases = Vec::new();
-        let mut slices = Vec::new();
-        for multiple in MULTIPLES {
-            eprintln!("{}: offering {multiple} × {capacity:.0} posts/s", target.name);
-            slices = offer(&mut clients, multiple * capacity, options.seconds)?;
-            phases.push(Phase::new(multiple, options.seconds, &Counts::sum(&slices), target.resident_bytes()));
-        }
-        let recovery_s = report::recovery_s(&phases[0], &slices);
-        let late = clients.finish()?;
-        let behind = late.behind + phases.iter().map(|phase| phase.behind).sum::<u64>();
-        let acknowledged = clients.ledger.rooms.iter().map(|room| room.acknowledged.count).sum();
-        anyhow::Ok(Run { server: target.name.clone(), capacity, phases, recovery_s, behind, acknowledged })
-    };
-    run_phases().with_context(|| format!("{}; {}", target.name, target.log_tail()))
-}
-
-/// Offers posts for `seconds`, and returns what happened in each slice of that time. Posts may still be pending afterwards.
-fn offer(clients: &mut Clients, rate: f64, seconds: f64) -> Result<Vec<Counts>> {
-    let schedule = schedule::poisson(rate as u64, clients.ledger.rooms.len(), rate, (rate * seconds) as usize);
-    let mut arrivals = schedule.into_iter().peekable();
-    let duration_us = (seconds * 1e6) as u64;
-    let start_us = now_us();
-    let slice = |number: u64| {
-        let end_us = duration_us.min(number * SLICE_US);
-        // The slice ends on time even if the generator is behind, because the rates are its counts divided by that time.
-        let is_due = |arrival: &Arrival| arrival.at.as_micros() < u128::from(end_us) && now_us() < start_us + end_us;
-        let due = std::iter::from_fn(|| arrivals.next_if(is_due));
-        clients.open_loop(start_us, due, Wait::Millisecond)?;
-        clients.run_until(start_us + end_us, Wait::Millisecond)?;
-        Ok(clients.take_counts())
-    };
-    (1..=duration_us.div_ceil(SLICE_US)).map(slice).collect()
-}
-
-/// The highest rate that the server sustained before it failed twice at the next one.
-fn find_capacity(name: &str, clients: &mut Clients) -> Result<f64> {
-    let mut rate = FIRST_RATE;
-    let mut sustained = None;
-    let mut failures = 0;
-    while failures < 2 {
-        let counts = Counts::sum(&offer(clients, rate, STEP_SECONDS)?);
-        eprintln!("{name}: {rate:.0} posts/s: p99 {} ms, {} refused", counts.waits.at(0.99) / 1_000, counts.refused);
-        if counts.is_sustained() {
-            (sustained, failures) = (Some(rate), 0);
-            rate *= RATE_STEP;
-        } else {
-            failures += 1;
-            clients.finish()?;
+    for shape in options.shapes() {
+        eprintln!("{shape}");
+        let layout = Layout { rooms: shape.connections / shape.room_size, members: shape.room_size };
+        for side in options.selected_sides() {
+            let mut target = Target::start(options, side, shape.nodes, layout, processors)?;
+            let run = measure(options, side, shape, &mut target);
+            runs.push(run.with_context(|| format!("{}, {shape}; {}", target.name, target.server.log_tail()))?);
         }
     }
-    sustained.with_context(|| format!("the server cannot sustain {FIRST_RATE} posts/s; use a release build, or pass --capacity"))
+    Ok(Report { runs })
+}
+
+fn measure(options: &Options, side: Side, shape: Shape, target: &mut Target) -> Result<Run> {
+    // The first post of a room loads it.
+    target.generator.offer(target.layout.rooms as f64 / WARM_UP_SECONDS, WARM_UP_SECONDS, |_| false)?;
+    target.generator.finish()?;
+    target.wait_until_idle()?;
+    let mut fixed_steps = Vec::new();
+    for rate in &options.rates {
+        eprintln!("{}: offering {rate:.0} posts/s", target.name);
+        fixed_steps.push(Step::run(target, Kind::Fixed, *rate, options.step_seconds)?);
+    }
+    let searches = if options.rates.is_empty() && options.capacity.is_none() { find_capacity(options, target)? } else { Vec::new() };
+    let capacities: Samples = searches.iter().map(|search| search.capacity).collect();
+    let capacity = if capacities.is_empty() { options.capacity } else { Some(capacities.median().round()) };
+    let overload = match capacity {
+        Some(capacity) if capacity > 0.0 && !options.capacity_only => Some(phases::run(target, capacity, options.seconds)?),
+        _ => None,
+    };
+    Ok(Run {
+        side,
+        server: target.name.clone(),
+        shape,
+        capacity,
+        is_generator_limited: searches.iter().any(Search::is_generator_limited),
+        searches,
+        fixed_steps,
+        overload,
+        behind: target.generator.behind,
+        acknowledged: target.generator.acknowledged(),
+    })
+}
+
+/// Each search starts at the result of the previous one.
+fn find_capacity(options: &Options, target: &mut Target) -> Result<Vec<Search>> {
+    let mut start = match options.start_rate {
+        Some(rate) => rate,
+        None => probe(target)?,
+    };
+    let mut searches = Vec::new();
+    for number in 1..=options.runs {
+        let mut steps = Vec::new();
+        let capacity = search::highest(start, 1.0 + options.resolution / 100.0, |rate| {
+            steps.push(Step::run(target, Kind::Confirmation, rate, options.step_seconds)?);
+            Ok(steps.last().is_some_and(Step::has_held))
+        })?;
+        start = capacity.unwrap_or(start);
+        let capacity = capacity.unwrap_or(0.0);
+        eprintln!("{}: run {number} of {}: {capacity:.0} posts/s", target.name, options.runs);
+        searches.push(Search { capacity, steps });
+    }
+    Ok(searches)
+}
+
+/// Estimates the capacity with short steps.
+fn probe(target: &mut Target) -> Result<f64> {
+    let start = (FIRST_DELIVERY_RATE / target.layout.members as f64).max(100.0);
+    let estimate = search::highest(start, PROBE_RESOLUTION, |rate| Ok(Step::run(target, Kind::Probe, rate, PROBE_SECONDS)?.has_held()))?;
+    estimate.context("the server sustains no rate; use a release build on an idle machine, or pass --capacity")
 }

@@ -1,92 +1,70 @@
-//! Pure. The counts and results of the overload scenario.
+//! Pure. The results of the overload scenario, and their tables.
 
 use std::fmt;
 
 use serde::Serialize;
 
-use crate::counting::Counts;
+use super::phases::Overload;
+use super::servers::Side;
+use super::step::Step;
+use crate::measure::Samples;
 use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
-use crate::report::table::Table;
+use crate::report::table::{Table, number};
 
-pub(crate) const SLICE_US: u64 = 250_000;
-/// A rate is sustained if nothing is refused and 99% of the posts are acknowledged within this time.
-const SUSTAINED_P99_US: u64 = 250_000;
-/// Latency is normal up to twice that of the first phase, or this.
-const NORMAL_P99_MIN_MS: f64 = 50.0;
-/// The server has recovered at the start of this many normal slices in a row.
-const RECOVERED_SLICES: usize = 4;
-
-impl Counts {
-    pub(super) fn is_sustained(&self) -> bool {
-        self.is_undisturbed() && self.accepted * 10 >= self.offered * 8 && self.waits.at(0.99) <= SUSTAINED_P99_US
-    }
-
-    fn is_undisturbed(&self) -> bool {
-        self.refused + self.given_up + self.behind == 0 && self.live > 0
-    }
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Shape {
+    pub nodes: usize,
+    pub connections: usize,
+    pub room_size: usize,
 }
 
+/// One search for the capacity.
 #[derive(Debug, Serialize)]
-pub struct Phase {
-    pub multiple: f64,
-    pub offered_per_second: f64,
-    pub accepted_per_second: f64,
-    pub refused_per_second: f64,
-    pub given_up_per_second: f64,
-    pub live_deliveries_per_second: f64,
-    pub paged: u64,
-    pub behind: u64,
-    pub delivery_p50_ms: f64,
-    pub delivery_p99_ms: f64,
-    pub wait_p99_ms: f64,
-    pub resident_bytes: u64,
+pub struct Search {
+    /// Posts per second, or 0 if no rate held.
+    pub capacity: f64,
+    pub steps: Vec<Step>,
 }
 
-impl Phase {
-    pub(super) fn new(multiple: f64, seconds: f64, counts: &Counts, resident_bytes: u64) -> Self {
-        let rate = |count: u64| count as f64 / seconds;
-        Self {
-            multiple,
-            offered_per_second: rate(counts.offered),
-            accepted_per_second: rate(counts.accepted),
-            refused_per_second: rate(counts.refused),
-            given_up_per_second: rate(counts.given_up),
-            live_deliveries_per_second: rate(counts.live),
-            paged: counts.paged,
-            behind: counts.behind,
-            delivery_p50_ms: counts.deliveries.ms(0.5),
-            delivery_p99_ms: counts.deliveries.ms(0.99),
-            wait_p99_ms: counts.waits.ms(0.99),
-            resident_bytes,
-        }
-    }
-}
-
-/// The time from the drop in load until service is as in the `first` phase. `None` if it never is.
-pub(crate) fn recovery_s(first: &Phase, slices: &[Counts]) -> Option<f64> {
-    let limit_ms = NORMAL_P99_MIN_MS.max(2.0 * first.delivery_p99_ms.max(first.wait_p99_ms));
-    let is_normal = |slice: &Counts| slice.is_undisturbed() && slice.deliveries.ms(0.99).max(slice.waits.ms(0.99)) <= limit_ms;
-    let start = slices.windows(RECOVERED_SLICES).position(|window| window.iter().all(is_normal))?;
-    Some(start as f64 * SLICE_US as f64 / 1e6)
-}
-
+/// One server in one shape.
 #[derive(Debug, Serialize)]
 pub struct Run {
+    pub side: Side,
     pub server: String,
-    /// Posts per second.
-    pub capacity: f64,
-    pub phases: Vec<Phase>,
-    pub recovery_s: Option<f64>,
+    #[serde(flatten)]
+    pub shape: Shape,
+    /// The median of the searches, in posts per second.
+    pub capacity: Option<f64>,
+    /// The server's capacity may be higher than measured.
+    pub is_generator_limited: bool,
+    pub searches: Vec<Search>,
+    pub fixed_steps: Vec<Step>,
+    pub overload: Option<Overload>,
     pub behind: u64,
-    /// Each reached both members once and in order.
+    /// Each reached every member once and in order.
     pub acknowledged: u64,
 }
 
 #[derive(Debug, Serialize)]
 pub struct Report {
-    pub rooms: usize,
     pub runs: Vec<Run>,
+}
+
+impl Search {
+    /// Whether the generator may have caused the failure of the lowest rate that failed.
+    pub(super) fn is_generator_limited(&self) -> bool {
+        self.steps.iter().rfind(|step| !step.has_held()).is_some_and(Step::is_generator_limited)
+    }
+}
+
+impl Run {
+    /// The step that held at the rate closest to the median.
+    fn step_at_capacity(&self) -> Option<&Step> {
+        let capacity = self.capacity?;
+        let steps = self.searches.iter().filter_map(|search| search.steps.iter().rfind(|step| step.has_held()));
+        steps.min_by_key(|step| (step.rate - capacity).abs() as u64)
+    }
 }
 
 impl Report {
@@ -94,62 +72,76 @@ impl Report {
     pub fn behind(&self) -> u64 {
         self.runs.iter().map(|run| run.behind).sum()
     }
+
+    /// NaN if `side` was not measured in the run's shape.
+    fn ratio(&self, run: &Run, side: Side) -> f64 {
+        let other = self.runs.iter().find(|other| other.side == side && other.shape == run.shape);
+        run.capacity.zip(other.and_then(|other| other.capacity)).map_or(f64::NAN, |(own, other)| own / other)
+    }
+
+    fn write_capacities(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let range = |run: &Run| {
+            let capacities: Samples = run.searches.iter().map(|search| search.capacity.round()).collect();
+            format!("{}–{}", number(capacities.at(0.0)), number(capacities.max()))
+        };
+        let table = Table::of(self.runs.iter().filter_map(|run| Some((run, run.step_at_capacity()?))))
+            .value("nodes", |(run, _)| run.shape.nodes)
+            .value("connections", |(run, _)| run.shape.connections)
+            .value("room size", |(run, _)| run.shape.room_size)
+            .text("server", |(run, _)| run.server.clone())
+            .number("posts/s", |(run, _)| run.capacity.unwrap_or(0.0))
+            .value("range", |(run, _)| range(run))
+            .number("÷ Centrifugo", |(run, _)| self.ratio(run, Side::Centrifugo))
+            .number("÷ baseline", |(run, _)| self.ratio(run, Side::Baseline))
+            .number("p50 ms", |(_, step)| step.delivery_p50_ms)
+            .number("p99 ms", |(_, step)| step.delivery_p99_ms)
+            .number("µs/post", |(_, step)| step.server_us_per_post)
+            .value("memory MB", |(_, step)| step.resident_bytes / 1_000_000)
+            .number("generator cores", |(_, step)| step.generator_cores)
+            .number("lag ms", |(_, step)| step.generator_lag_p99_ms)
+            .text("limit", |(run, _)| if run.is_generator_limited { "generator" } else { "server" });
+        write!(f, "\n{table}")
+    }
 }
 
 impl Benchmark for Report {
     fn metrics(&self) -> Vec<HeadlineMetric> {
         let mut metrics = Vec::new();
-        for Run { server, phases, recovery_s, .. } in &self.runs {
-            for phase in phases.iter().filter(|phase| phase.multiple >= 1.0) {
-                let name = |what: &str| format!("{server}: {what} at {}×", phase.multiple);
+        for run in &self.runs {
+            let name = |what: &str| format!("{}, {}: {what}", run.server, run.shape);
+            metrics.extend(run.capacity.map(|capacity| HeadlineMetric::gain(name("capacity"), capacity, "posts/s")));
+            for step in &run.fixed_steps {
+                metrics.push(HeadlineMetric::cost(name(&format!("CPU per post at {}/s", step.rate)), step.server_us_per_post, "µs"));
+                metrics.push(HeadlineMetric::cost(name(&format!("p50 at {}/s", step.rate)), step.delivery_p50_ms, "ms"));
+            }
+            let Some(overload) = &run.overload else { continue };
+            for phase in overload.phases.iter().filter(|phase| phase.multiple >= 1.0) {
+                let name = |what: &str| name(&format!("{what} at {}×", phase.multiple));
                 metrics.push(HeadlineMetric::gain(name("live deliveries"), phase.live_deliveries_per_second, "/s"));
                 metrics.push(HeadlineMetric::cost(name("p99"), phase.delivery_p99_ms, "ms"));
             }
-            metrics.extend(recovery_s.map(|seconds| HeadlineMetric::cost(format!("{server}: recovery"), seconds, "s")));
+            metrics.extend(overload.recovery_s.map(|seconds| HeadlineMetric::cost(name("recovery"), seconds, "s")));
         }
         metrics
+    }
+}
+
+impl fmt::Display for Shape {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let plural = if self.nodes == 1 { "" } else { "s" };
+        write!(f, "{} node{plural}, {} connections in rooms of {}", self.nodes, self.connections, self.room_size)
     }
 }
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for run in &self.runs {
-            let table = Table::of(&run.phases)
-                .value("load", |it| format!("{}×", it.multiple))
-                .number("offered/s", |it| it.offered_per_second)
-                .number("accepted/s", |it| it.accepted_per_second)
-                .number("refused/s", |it| it.refused_per_second)
-                .number("given up/s", |it| it.given_up_per_second)
-                .number("deliveries/s", |it| it.live_deliveries_per_second)
-                .number("p50 ms", |it| it.delivery_p50_ms)
-                .number("p99 ms", |it| it.delivery_p99_ms)
-                .number("with retries", |it| it.wait_p99_ms)
-                .value("memory MB", |it| it.resident_bytes / 1_000_000);
-            write!(f, "\n{}: {} rooms of 2, capacity {:.0} posts/s\n{table}", run.server, self.rooms, run.capacity)?;
-            match run.recovery_s {
-                Some(seconds) => writeln!(f, "Latency was normal {seconds} s after the load dropped.")?,
-                None => writeln!(f, "Latency did not return to normal within the last phase.")?,
-            }
+            writeln!(f, "\n{}, {}", run.server, run.shape)?;
+            run.capacity.iter().try_for_each(|capacity| writeln!(f, "Capacity: {capacity:.0} posts/s."))?;
+            run.fixed_steps.iter().try_for_each(|step| writeln!(f, "{step}"))?;
+            run.overload.iter().try_for_each(|overload| write!(f, "{overload}"))?;
             writeln!(f, "All {} acknowledged posts arrived once and in order. `behind` notices: {}.", run.acknowledged, run.behind)?;
         }
-        Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn slice(latency_ms: u64, refused: u64) -> Counts {
-        let mut counts = Counts { refused, live: 1, ..Counts::default() };
-        counts.deliveries.record(latency_ms * 1_000);
-        counts
-    }
-
-    #[test]
-    fn recovery_needs_a_second_without_refusals_or_high_latency() {
-        let first = Phase::new(0.5, 1.0, &slice(40, 0), 0);
-        let slices = [(5, 9), (5, 0), (90, 0), (70, 0), (5, 0), (5, 0), (5, 0), (400, 0)].map(|(ms, refused)| slice(ms, refused));
-        assert_eq!((recovery_s(&first, &slices), recovery_s(&first, &slices[..6])), (Some(0.75), None));
+        self.write_capacities(f)
     }
 }
