@@ -131,7 +131,7 @@ impl Trial<'_> {
 
     /// Creates the users and rooms at full speed, then restarts the node with the meter's tools and empty caches.
     fn start(&self, layout: Layout, folder: &Path, meter: &Meter<'_>) -> Result<Testbed, Error> {
-        require_files(layout)?;
+        require_files(layout.connections())?;
         let own_keys = [
             ("search", "commit_ms", self.commit_after().as_millis()),
             ("canary", "every_ms", 0),
