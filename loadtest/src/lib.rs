@@ -25,6 +25,7 @@ pub mod realistic;
 pub mod regression;
 pub mod report;
 pub mod run;
+pub mod samples;
 pub mod scenario;
 mod slow_time;
 pub mod users;

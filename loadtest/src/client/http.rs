@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
-use hyper::{Method, Request, header};
+use hyper::{Method, Request, Response, header};
 use hyper_util::rt::TokioIo;
 use schema::future::boxed;
 use schema::rest::{LogIn, Page, Problem, Refresh, SignUp, Tokens};
@@ -131,28 +131,39 @@ impl Api {
 
     /// Returns the response's bytes. `body` has a content type, and `key` is an idempotency key.
     pub(crate) async fn send(&self, method: Method, path: &str, body: Option<(&str, Bytes)>, key: Option<Uuid>) -> Result<Bytes, Error> {
+        let (head, body) = self.exchange(self.request(method, path, body, key)?).await?.into_parts();
+        if head.status.is_success() {
+            return Ok(body);
+        }
+        match serde_json::from_slice::<Problem>(&body) {
+            Ok(problem) => Err(Error::Problem(Box::new(problem))),
+            Err(_) => Err(Error::Status { path: path.to_owned(), status: head.status.as_u16() }),
+        }
+    }
+
+    /// Returns the response, whatever its status.
+    pub(crate) async fn exchange(&self, request: Request<Full<Bytes>>) -> Result<Response<Bytes>, Error> {
         boxed(async move {
             let stream = self.target.connect().await?;
             let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(Error::http)?;
             let connection = tokio::spawn(connection);
-            let response = sender.send_request(self.request(method, path, body, key)?).await.map_err(Error::http)?;
-            let status = response.status();
-            let data = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await;
+            let (head, body) = sender.send_request(request).await.map_err(Error::http)?.into_parts();
+            let data = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
             let body = data.map_err(Error::body)?.to_bytes();
             drop(sender);
             connection.abort();
-            if status.is_success() {
-                return Ok(body);
-            }
-            match serde_json::from_slice::<Problem>(&body) {
-                Ok(problem) => Err(Error::Problem(Box::new(problem))),
-                Err(_) => Err(Error::Status { path: path.to_owned(), status: status.as_u16() }),
-            }
+            Ok(Response::from_parts(head, body))
         })
         .await
     }
 
-    fn request(&self, method: Method, path: &str, body: Option<(&str, Bytes)>, key: Option<Uuid>) -> Result<Request<Full<Bytes>>, Error> {
+    pub(crate) fn request(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<(&str, Bytes)>,
+        key: Option<Uuid>,
+    ) -> Result<Request<Full<Bytes>>, Error> {
         let mut request = Request::builder().method(method).uri(path).header(header::HOST, self.target.host());
         // Native clients get the refresh token in the body instead of a cookie.
         request = request.header("hubbub-client", "native");

@@ -5,6 +5,7 @@ mod big_room;
 mod cluster;
 mod database;
 mod fan_out;
+mod growth;
 mod history;
 mod idle;
 mod message;
@@ -63,6 +64,9 @@ pub struct Options {
     /// Minimum number of messages copied by `database-copy`
     #[arg(long, default_value_t = 1_000_000)]
     pub messages: u64,
+    /// How many times larger the large installation of `growth` is than the small one
+    #[arg(long, default_value_t = 50)]
+    pub factor: usize,
     /// The machine's CPU count before this process pinned itself to one. The node may use all of them.
     #[arg(skip = process::processors())]
     pub processors: usize,
@@ -72,9 +76,9 @@ pub struct Options {
 const SINGLE_NODE: [&str; 11] =
     ["posts", "ack", "fan-out", "message", "history", "big-room", "slow-readers", "storm", "jitter", "idle", "idle-20"];
 
-/// Returns all benchmarks: single-node, then cluster, then those that compare a node on a database with the database alone.
+/// Returns all benchmarks: single-node, then cluster, then those that compare a node on a database with the database alone, and `growth`.
 pub(crate) fn benchmark_names() -> Vec<&'static str> {
-    [&SINGLE_NODE[..], &cluster::BENCHMARKS, &["database-room", "database-rooms", "database-copy"]].concat()
+    [&SINGLE_NODE[..], &cluster::BENCHMARKS, &["database-room", "database-rooms", "database-copy", "growth"]].concat()
 }
 
 const BIG_ROOM_MEMBERS: usize = 10_000;
@@ -121,6 +125,9 @@ async fn run_benchmark(
     }
     if name == "database-copy" {
         return database::copy(options, folder, keys).await;
+    }
+    if name == "growth" {
+        return growth::measure(options, folder, keys).await;
     }
     let mut keys = keys.to_vec();
     if options.database.is_configured() {

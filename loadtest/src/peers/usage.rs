@@ -35,7 +35,11 @@ pub struct Snapshot {
 
 impl Snapshot {
     pub fn take(server: &Server) -> Result<Self, Error> {
-        let pids = server.pids()?;
+        Self::of_processes(&server.pids()?, server.cpu_us()?)
+    }
+
+    /// `coarse_cpu_us` is the CPU time of the processes in clock ticks.
+    pub(crate) fn of_processes(pids: &[u32], coarse_cpu_us: u64) -> Result<Self, Error> {
         let tasks = pids.iter().filter_map(|pid| fs::read_dir(format!("/proc/{pid}/task")).ok()).flatten().flatten();
         let read = |task: fs::DirEntry| {
             let counters = parse_schedstat(&fs::read_to_string(task.path().join("schedstat")).ok()?)?;
@@ -45,7 +49,7 @@ impl Snapshot {
         ensure!(!threads.is_empty(), "cannot read /proc/<pid>/task/<tid>/schedstat; the kernel needs CONFIG_SCHED_INFO");
         // User and system time are rounded separately for each process.
         let rounding_us = 2 * pids.len() as u64 * 1_000_000 / rustix::param::clock_ticks_per_second();
-        Ok(Self { threads, coarse_cpu_us: server.cpu_us()?, rounding_us })
+        Ok(Self { threads, coarse_cpu_us, rounding_us })
     }
 
     /// A thread that exited in between takes its counters with it; the coarse clock then gives a lower bound for CPU time.

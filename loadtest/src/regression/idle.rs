@@ -23,6 +23,7 @@ pub fn check(options: &Options) -> Result<CheckResult> {
         database: Database::default(),
         rooms: 0,
         messages: 0,
+        factor: 1,
         processors,
     };
     let report = runtime()?.block_on(load::bench(&options))?;

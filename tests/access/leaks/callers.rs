@@ -1,11 +1,10 @@
 //! The callers that `callers.txt` sets up, and what each of them may do and see.
 
+use loadtest::samples::{Sample, is_in_room, is_in_workspace, is_read};
 use schema::authz::{self, Action, Context, Facts, Principal, Restrictions, Workspace};
 use schema::rest::{ApiScope, SanctionKind};
 use schema::routes::{Access, Route};
 use schema::{Role, RoomKind};
-
-use super::requests::{Sample, is_in_room, is_in_workspace, is_read};
 
 /// Marks what belongs to the tenant, such as its users' profiles.
 const TENANT: &str = "zztenant";

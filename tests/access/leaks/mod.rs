@@ -6,26 +6,20 @@
 mod callers;
 mod on_behalf;
 mod planted;
-mod requests;
-mod world;
 
 use std::net::TcpListener;
 
 use futures_util::future::join_all;
 use loadtest::process::{Process, quiet_keys};
+use loadtest::samples::{self, Samples, World, is_in_room, is_read};
 use schema::routes::{Access, ROUTES, Route};
 
 use callers::{CALLERS, DELETED, ENTITLED};
-use requests::{Samples, is_in_room, is_read};
-use world::World;
 
 const CUSTOMERS: &str = r#"[{ issuer = "customers", secret = "a shared secret of at least 32 bytes", deny = ["search_directory"] }]"#;
 
-const SIGN_UP: &str =
-    r#"anonymous POST /v1/auth/signup {"name": "first", "password": "a long password", "device": "{new}"} => admin.token=/access"#;
-
 fn read(name: &str) -> String {
-    std::fs::read_to_string(format!("tests/access/leaks/{name}")).unwrap_or_else(|error| panic!("{name}: {error}"))
+    samples::read(&format!("{}/{name}", samples::FOLDER)).unwrap()
 }
 
 struct Suite {
@@ -52,19 +46,16 @@ impl Suite {
             ("api_keys", "requests_per_minute", "0".to_owned()),
         ]);
         let node = Process::start(env!("CARGO_BIN_EXE_hubbub").as_ref(), folder.path(), &keys, None).await.unwrap();
-        let mut world = World::new(node.target().node);
-        world.run(SIGN_UP).await;
-        let promoted = node.command(&["user", "promote", "first"]).output().unwrap();
-        assert!(promoted.status.success(), "{promoted:?}");
+        let mut world = World::with_admin(&node).await.unwrap();
         for script in ["server.txt", "tenant.txt", "callers.txt"] {
-            world.run(&read(script)).await;
+            world.run(&read(script)).await.unwrap();
         }
-        Self { samples: Samples::load(), world, _node: node, _model: model, _folder: folder }
+        Self { samples: Samples::load().unwrap(), world, _node: node, _model: model, _folder: folder }
     }
 
     async fn prepare(&mut self, route: &Route) {
         if let Some(script) = self.samples.of(route).before {
-            self.world.run(&script).await;
+            self.world.run(&script).await.unwrap();
         }
     }
 
@@ -83,6 +74,7 @@ impl Suite {
             let callers: Vec<_> = tried.filter(|caller| must_refuse(caller) || caller.is_harmless(route, &sample)).collect();
             let responses = join_all(callers.iter().map(|caller| self.world.send(caller.name, &request))).await;
             for (caller, response) in callers.into_iter().zip(responses) {
+                let response = response.unwrap();
                 let is_refused = if is_for_operators(route) { response.rejects_credential() } else { response.is_refusal() };
                 if let Some(marker) = caller.hidden_markers(route).find(|marker| response.text.contains(marker)) {
                     failures.push(format!("{}: {} sees {marker} in {request}", route.name, caller.name));
@@ -103,7 +95,7 @@ impl Suite {
         let entitled: &[&str] = if is_for_operators(route) { &["admin"] } else { ENTITLED };
         for request in self.samples.requests(route) {
             for caller in entitled {
-                let response = self.world.send(caller, &request).await;
+                let response = self.world.send(caller, &request).await.unwrap();
                 // An operator's route must refuse the credential itself, so any other response will do.
                 if response.is_success() || is_for_operators(route) && !response.rejects_credential() {
                     is_served = true;
@@ -154,14 +146,14 @@ async fn no_route_serves_a_caller_who_is_not_entitled() {
     }
     for caller in CALLERS.iter().filter(|caller| caller.is_user()) {
         // A caller who had lost their session would have been refused for that reason alone.
-        suite.world.run(&format!("{} GET /v1/me", caller.name)).await;
+        suite.world.run(&format!("{} GET /v1/me", caller.name)).await.unwrap();
     }
     for route in reads.iter().chain(&writes).filter(|route| needs_control(route)) {
         suite.prepare(route).await;
         let mut outcome = suite.control(route).await;
         if outcome.is_err() && !is_read(route) {
             // An earlier control may have used up or deleted what this one needs.
-            suite.world.run(&read("tenant.txt")).await;
+            suite.world.run(&read("tenant.txt")).await.unwrap();
             outcome = suite.control(route).await;
         }
         failures.extend(outcome.err());
@@ -173,12 +165,12 @@ async fn no_route_serves_a_caller_who_is_not_entitled() {
 #[tokio::test]
 async fn no_route_opens_a_public_channel_to_a_guest_or_a_customer() {
     let mut suite = Suite::start().await;
-    suite.world.run(&read("public.txt")).await;
+    suite.world.run(&read("public.txt")).await.unwrap();
     let (reads, writes): (Vec<&Route>, Vec<&Route>) = ROUTES.iter().partition(|route| is_read(route));
     let mut failures = Vec::new();
     for route in reads.iter().chain(&writes) {
         failures.extend(suite.try_some_callers(route, callers::Caller::cannot_browse).await);
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
-    suite.world.run(&read("public_control.txt")).await;
+    suite.world.run(&read("public_control.txt")).await.unwrap();
 }

@@ -3,10 +3,10 @@
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::{get, post};
+use loadtest::samples::{Body, Request};
 use schema::routes::{ROUTES, Route};
 
 use super::Suite;
-use super::world::{Body, Request};
 
 /// A new route with the access of an existing one.
 fn plant(like: &str, method: &'static str, path: &'static str) -> Route {
@@ -25,14 +25,14 @@ async fn a_planted_route_without_a_check_fails_the_test() {
     let world = suite.world.clone();
     let unchecked_read = move || async move {
         let request = Request { method: "GET".to_owned(), path: "/v1/server/rooms/{room}/messages".to_owned(), body: Body::Empty };
-        world.send("operator", &request).await.text
+        world.send("operator", &request).await.unwrap().text
     };
     let router = Router::new()
         .route("/v1/me/digest", get(unchecked_read))
         .route("/v1/rooms/{room}/polls", post(|| async { StatusCode::NO_CONTENT }))
         .route("/v1/rooms/{room}/broken", get(|| async { StatusCode::NOT_FOUND }));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    suite.world.address = listener.local_addr().unwrap();
+    suite.world.target.node = listener.local_addr().unwrap();
     tokio::spawn(async move { axum::serve(listener, router).await });
 
     let leaks = suite.try_callers(&plant("me", "get", "/v1/me/digest")).await.join("\n");

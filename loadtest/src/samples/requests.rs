@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Result, ensure};
 use schema::routes::{ROUTES, Route};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::world::{Body, Request};
+use super::{Body, FOLDER, Request, read};
 
 pub fn is_read(route: &Route) -> bool {
     matches!(route.method, "get" | "head")
@@ -52,12 +53,12 @@ pub struct Samples {
 }
 
 impl Samples {
-    pub fn load() -> Self {
-        let samples: Self = toml::from_str(&super::read("samples.toml")).unwrap();
+    pub fn load() -> Result<Self> {
+        let samples: Self = toml::from_str(&read(&format!("{FOLDER}/samples.toml"))?)?;
         for name in samples.routes.keys() {
-            assert!(ROUTES.iter().any(|route| route.name == name), "samples.toml: no route is named {name}");
+            ensure!(ROUTES.iter().any(|route| route.name == name), "samples.toml: no route is named {name}");
         }
-        Self { openapi: serde_json::from_str(&std::fs::read_to_string("docs/api/openapi.json").unwrap()).unwrap(), ..samples }
+        Ok(Self { openapi: serde_json::from_str(&read("docs/api/openapi.json")?)?, ..samples })
     }
 
     pub fn of(&self, route: &Route) -> Sample {
@@ -115,7 +116,7 @@ impl Samples {
     /// A value with only the required fields.
     fn json(&self, schema: &Value) -> String {
         if let Some(reference) = schema["$ref"].as_str() {
-            return self.json(self.openapi.pointer(&reference[1..]).unwrap());
+            return self.json(self.openapi.pointer(&reference[1..]).unwrap_or(&Value::Null));
         }
         if let Some(value) = schema["enum"].get(0).or(schema.get("const")) {
             return value.to_string();
