@@ -9,7 +9,7 @@ use schema::peer::SessionRoom;
 use schema::{CloseCode, ConnectionId, RoomId, SlotId, UserId};
 
 use super::{Connector, initial_sync};
-use crate::delivery::subscribers::{DeferredRoom, Omission, PreparedJoins, ReplayBudget, Scope, WaitingConnection};
+use crate::delivery::subscribers::{DeferredRoom, JoinAttempt, Omission, PreparedJoins, ReplayBudget, Scope, WaitingConnection};
 use crate::history::Reader;
 use crate::routing::reconciler::{Job, Verdict};
 use crate::session::Attachment;
@@ -44,7 +44,7 @@ pub(crate) async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, w
     let known = rooms.iter().filter(|(room, deferred)| deferred.session_room.since > 0 || listed.contains_key(room));
     let known: Vec<SessionRoom> = known.map(|(_, deferred)| deferred.session_room.clone()).collect();
     let resume: Vec<Resume> = rooms.iter().map(|(room, deferred)| Resume { room: *room, seq: deferred.after }).collect();
-    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &known, &resume, |_| false).await;
+    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &known, &resume, JoinAttempt::Deferred).await;
     let rooms: Vec<_> = rooms.into_iter().map(|(room, deferred)| (deferred, listed.remove(&room))).collect();
     let joins = rooms.into_iter().map(|(deferred, listed)| join_room(ctx, &prepared, (user, connection), &budget, deferred, listed));
     let joins: Vec<_> = joins.collect();

@@ -28,7 +28,7 @@ use crate::clock::now_ms;
 use crate::connect::room_limit::excess_rooms;
 use crate::connect::unavailable::{self, UnavailableSlots};
 use crate::connect::{ConnectRequest, Connector, deferred, disconnect};
-use crate::delivery::subscribers::{DeferredRoom, Fetch, PreparedJoins, Scope, WaitingConnection};
+use crate::delivery::subscribers::{DeferredRoom, Fetch, JoinAttempt, PreparedJoins, Scope, WaitingConnection};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::history::{Confirmation, Reader, View, empty_if_damaged, room_state};
 use crate::limits::RETRY_NODE_MS;
@@ -108,7 +108,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
     session_rooms.retain(|entry| !excess.contains(&entry.room));
     fetch.record_initial_sync(&session_rooms);
     let prepared =
-        ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.env.peers.jobs.lock().is_unserved(slot)).await;
+        ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, JoinAttempt::InitialSync).await;
     check_open()?;
     let outcomes = join_rooms(ctx, &prepared, &slots, user, session_rooms, connection).await?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));

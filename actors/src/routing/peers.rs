@@ -130,18 +130,18 @@ impl Peers {
             PeerRequest::TailExcerpt { .. } => TAIL_DEADLINE,
             _ => return self.rpc_with_timeout(to, request, RPC_TIMEOUT).await,
         };
-        self.call_owner(to, to_msgpack(request), timeout).await
+        self.unless_replaced(to, self.call(to, to_msgpack(request), timeout)).await
     }
     pub(crate) async fn rpc_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
         self.call(to, to_msgpack(request), timeout).await
     }
-    /// Also ends when `to` is replaced, which may be long before its link closes.
-    async fn call_owner(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<PeerResponse> {
+    /// Gives up on `response` when the owner `to` is replaced, which may be long before its link closes.
+    pub(crate) async fn unless_replaced<T>(&self, to: NodeId, response: impl Future<Output = Option<T>>) -> Option<T> {
         let mut failed = self.failed_owners.subscribe();
         let replaced = async { while failed.changed().await.is_ok() && !failed.borrow_and_update().contains(&to) {} };
         tokio::select! {
             biased;
-            response = self.call(to, request, timeout) => response,
+            response = response => response,
             () = replaced => None,
         }
     }

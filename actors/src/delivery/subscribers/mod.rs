@@ -28,6 +28,7 @@ mod replay;
 mod resubscribe;
 mod revalidation;
 mod sent_state;
+mod shared_joins;
 mod snapshot;
 mod subscribe;
 mod summary;
@@ -60,7 +61,7 @@ use broadcast::Outgoing;
 pub(crate) use deferred::{DeferredJoins, DeferredRoom, WaitingConnection};
 use idle::IdleRooms;
 pub(crate) use own_state::{Fetch, Scope};
-pub(crate) use prefetch::{Omission, PreparedJoins};
+pub(crate) use prefetch::{JoinAttempt, Omission, PreparedJoins};
 pub(crate) use pressure::{PRESSURE_NOTICE, Pressure};
 use reactions::{BufferTotals, TrackedBuffer};
 pub(super) use receipt_log::LARGE_MESSAGES_MAX;
@@ -70,6 +71,7 @@ pub use remote::SubscribeRequest;
 pub(crate) use replay::ReplayBudget;
 pub(crate) use resubscribe::Resubscription;
 use sent_state::SentState;
+use shared_joins::SharedJoins;
 pub use subscribe::ViewerRequest;
 
 /// Until `with_slots` sets the ring's count.
@@ -85,6 +87,7 @@ type Counter = Wrapping<u32>;
 pub struct Subscribers {
     queues: Vec<WorkerQueue>,
     peers: Arc<Peers>,
+    shared_joins: Arc<SharedJoins>,
     /// Numbers the subscription requests to room owners.
     last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
@@ -171,6 +174,7 @@ impl Subscribers {
     pub fn new(queues: Vec<WorkerQueue>, peers: Arc<Peers>) -> Self {
         Self {
             queues,
+            shared_joins: Arc::new(SharedJoins::new(peers.clone())),
             peers,
             last_request_id: AtomicU64::new(0),
             tracer: Arc::default(),

@@ -1,5 +1,5 @@
 //! Prepares the joins of an initial sync with one RPC per owner, which subscribes this node to the rooms that it lacks and returns each
-//! room's head, tail and last mention.
+//! room's head, tail and last mention. Simultaneous syncs share that RPC (`shared_joins.rs`).
 //!
 //! The response is not ordered with the owner's peer messages. A view from it is therefore used only if nothing has arrived for the room
 //! since the request: whatever the owner sent after that view then still follows it.
@@ -14,16 +14,17 @@ use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use schema::client::Resume;
 use schema::hash::FastMap;
-use schema::peer::{JoinedRoom, PeerRequest, PeerResponse, RoomJoin, SessionRoom};
+use schema::peer::{JoinedRoom, RoomJoin, SessionRoom};
 use schema::{RoomId, SlotId};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::join::PendingJoin;
+use super::shared_joins::request_alone;
 use super::{Counter, Subscribers};
 use crate::history::{PrefetchedTail, Reader, View, replayed_range};
 use crate::routing::{FRAME_BYTES, STALL_SECONDS};
 
-/// Maximum rooms in one request.
+/// Maximum rooms that one sync requests at once.
 const ROOMS_MAX: usize = 2_048;
 /// How long an owner waits for a slot to be served and confirmed, before it omits the slot's rooms.
 const SLOT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -66,6 +67,14 @@ impl PreparedJoins<'_> {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum JoinAttempt {
+    /// Omits the slots that are known to be unserved, without a request.
+    InitialSync,
+    /// Shares no RPC, because its rooms have been unavailable and would delay the others.
+    Deferred,
+}
+
 /// A subscription that waits for its view.
 #[derive(Clone, Copy)]
 struct AwaitedView {
@@ -75,14 +84,14 @@ struct AwaitedView {
 
 /// The subscriber's side.
 impl Subscribers {
-    /// Rooms for which `is_unserved` holds are omitted without a request.
     pub(crate) async fn prepare_joins<'a>(
         &'a self,
         reader: &'a Reader,
         rooms: &[SessionRoom],
         resume: &[Resume],
-        is_unserved: impl Fn(SlotId) -> bool + Send,
+        attempt: JoinAttempt,
     ) -> PreparedJoins<'a> {
+        let is_unserved = |slot| attempt == JoinAttempt::InitialSync && self.peers.jobs.lock().is_unserved(slot);
         let mut tails = FastMap::default();
         let mut omitted = HashMap::new();
         let mut entries = Vec::new();
@@ -105,7 +114,7 @@ impl Subscribers {
                 let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
                 let read_ordinals: FastMap<RoomId, u64> = rooms.iter().map(|entry| (entry.room, entry.marker.ordinal)).collect();
                 let fetches: Vec<_> =
-                    batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions, &read_ordinals)).collect();
+                    batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions, &read_ordinals, attempt)).collect();
                 let responses = join_all(fetches).await;
                 for ((owner, joins), (fetched, omission)) in batches.into_iter().zip(responses) {
                     tails.extend(fetched);
@@ -135,10 +144,12 @@ impl Subscribers {
         joins: &[PendingJoin<'_>],
         positions: &HashMap<RoomId, u64>,
         read_ordinals: &FastMap<RoomId, u64>,
+        attempt: JoinAttempt,
     ) -> (Vec<(RoomId, PrefetchedTail)>, Omission) {
         let started = Instant::now();
         let mut tails = Vec::with_capacity(joins.len());
         let mut done = 0;
+        let mut may_share = attempt == JoinAttempt::InitialSync;
         while done < joins.len() {
             let batch = &joins[done..joins.len().min(done + ROOMS_MAX)];
             let mut requested = Vec::with_capacity(batch.len());
@@ -151,11 +162,18 @@ impl Subscribers {
                 requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), unmute: muted_at.is_some(), after, read_ordinal });
                 awaited.push((view, muted_at));
             }
-            let rooms = match self.peers.rpc(owner, &PeerRequest::Join { rooms: requested }).await {
-                Some(PeerResponse::Join { rooms }) if !rooms.is_empty() => rooms,
-                Some(_) => break,
-                None => return (tails, Omission::Unanswered),
+            // Rooms that did not fit in a shared response are requested alone, so that every request makes progress.
+            let is_shared = std::mem::take(&mut may_share);
+            let answers = if is_shared {
+                self.shared_joins.request(owner, requested).await
+            } else {
+                // Boxed, because few syncs get here.
+                Box::pin(request_alone(&self.peers, owner, requested)).await
             };
+            let Some(rooms) = answers else { return (tails, Omission::Unanswered) };
+            if rooms.is_empty() && !is_shared {
+                break;
+            }
             done += rooms.len();
             for ((pending, (awaited, muted_at)), joined) in batch.iter().zip(awaited).zip(rooms) {
                 let Some(JoinedRoom { head, online, tail, view, last_mention }) = joined else { continue };
@@ -205,7 +223,7 @@ impl PendingJoin<'_> {
 
 /// The room owner's side.
 impl Subscribers {
-    /// Answers [`PeerRequest::Join`] for as many of the rooms as fit in a frame.
+    /// Answers `PeerRequest::Join` for as many of the rooms as fit in a frame.
     pub(crate) async fn serve_joins(
         &self,
         reader: &Reader,
