@@ -10,6 +10,9 @@ use crate::content::{Attachment, Custom, Thread};
 use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings, SettingsUpdate};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
+/// The `rpc` service of the nil room that takes a [`ReportAttention`](crate::rest::ReportAttention).
+pub const ATTENTION_SERVICE: &str = "attention";
+
 /// Fields that make an ordered request exactly-once. Retry it unchanged, on any node, until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestHeader {

@@ -3,6 +3,7 @@
 //! Dispatch runs on an I/O worker thread or in a runtime task, in both cases under the lock on that worker's pending events. It must not
 //! block; slow work is spawned. Every request with an ID gets exactly one response.
 
+mod attention;
 mod backlog;
 mod hellos;
 mod renew;
@@ -53,6 +54,7 @@ const LARGE_BATCH: usize = 64;
 struct Dispatcher {
     node: Node,
     gate: Arc<Gate>,
+    notifier: Arc<features::notify::Notifier>,
     streams: Arc<features::streams::Streams>,
     viewers: Arc<features::viewers::Viewers>,
     auth: Auth,
@@ -93,6 +95,7 @@ pub(crate) fn event_sink(
         _tenant_of: tenant_of,
         node,
         gate: services.gate.clone(),
+        notifier: services.notifier.clone(),
         streams: services.streams.clone(),
         viewers: services.viewers.clone(),
         auth,
@@ -291,11 +294,16 @@ impl Dispatcher {
             let refusal = ErrorEvent { retry_after_ms: Some(delay_ms), ..ErrorEvent::new(id, ErrorCode::RateLimited) };
             return self.send(connection, ServerEvent::Error(refusal));
         }
+        let is_attention = service == schema::client::ATTENTION_SERVICE && room == RoomId::default();
+        // Looked up before the task starts, because a client may close its connection right after its last report.
+        let login = if is_attention { self.node.login_of(user, connection) } else { None };
         let this = self.clone();
         self.spawn_for(connection, async move {
             let result = if service == schema::resume::SERVICE && room == RoomId::default() {
                 // Boxed, so that the tasks of other requests stay small.
                 Box::pin(resume::renew(&this.auth.tokens, user, &data)).await
+            } else if is_attention {
+                Box::pin(attention::report(&this.notifier, user, login, &data)).await
             } else {
                 this.node.rpc(RoomRpc { room, user, from_client: true, service, data }).await
             };

@@ -107,8 +107,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch
     }
     session_rooms.retain(|entry| !excess.contains(&entry.room));
     fetch.record_initial_sync(&session_rooms);
-    let prepared =
-        ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, JoinAttempt::InitialSync).await;
+    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, JoinAttempt::InitialSync).await;
     check_open()?;
     let outcomes = join_rooms(ctx, &prepared, &slots, user, session_rooms, connection).await?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));

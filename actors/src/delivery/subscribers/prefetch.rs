@@ -113,8 +113,10 @@ impl Subscribers {
             if has_asked {
                 let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
                 let read_ordinals: FastMap<RoomId, u64> = rooms.iter().map(|entry| (entry.room, entry.marker.ordinal)).collect();
-                let fetches: Vec<_> =
-                    batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions, &read_ordinals, attempt)).collect();
+                let fetches: Vec<_> = batches
+                    .iter()
+                    .map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions, &read_ordinals, attempt))
+                    .collect();
                 let responses = join_all(fetches).await;
                 for ((owner, joins), (fetched, omission)) in batches.into_iter().zip(responses) {
                     tails.extend(fetched);
