@@ -19,14 +19,15 @@ RUN npm run build --workspace=app && node app/build/compress.mjs
 # To skip compilation, replace this stage with a directory that holds `hubbub`, `hubbub-bench` and an empty `data`:
 #   docker build -f deploy/Dockerfile --build-context server=DIRECTORY -t hubbub .
 FROM rust:1.95-bookworm AS server
+RUN rustup component add llvm-tools
 WORKDIR /build
 COPY . .
 COPY --from=web /build/web/app/dist /web
 ENV HUBBUB_EMBED_WEB=/web
+# The profile-guided build runs the server under load on loopback, and needs two cores.
 # The target directory is a cache mount, so the binaries are copied out. The final stage has no shell to create /data.
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/build/target \
-    cargo build --profile dist --locked --bin hubbub && cargo build --profile dist --locked -p hubbub-loadtest \
-    && cp target/dist/hubbub target/dist/hubbub-bench / && mkdir /data
+    cargo xtask dist && cp target/dist/hubbub target/dist/hubbub-bench / && mkdir /data
 
 # Provides libc, libgcc, CA certificates and user 65532, from the Debian release that the binary was linked on.
 FROM gcr.io/distroless/cc-debian12:nonroot AS runtime-distroless

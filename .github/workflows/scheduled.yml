@@ -62,7 +62,7 @@ jobs:
   # CI builds the image from a prebuilt binary, which skips the Dockerfile's build stages.
   image-from-source:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5
       - run: docker build --file deploy/Dockerfile --tag hubbub .

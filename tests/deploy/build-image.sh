@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Builds deploy/Dockerfile with buildah and no registry: build-image.sh WORK_DIRECTORY HUBBUB_BINARY. Run it as root.
 #
-# The three base images are made from this machine's files. Every instruction runs, except that `cargo build` is replaced: the
-# stand-in checks that Cargo can load the workspace from the build context, and then supplies the given binary and the
-# hubbub-bench beside it.
+# The three base images are made from this machine's files. Every instruction runs, except that `rustup` and `cargo` are replaced.
+# The stand-in for Cargo checks that it is asked for the profile-guided build and that Cargo can load the workspace from the build
+# context, and then supplies the given binary and the hubbub-bench beside it.
 set -euo pipefail
 work=$1 binary=$(realpath "$2")
 cd "$(dirname "$0")/../.."
@@ -17,6 +17,7 @@ mkdir -p "$root"/{etc,tmp,root,stand-in,usr/local}
 for directory in bin lib lib64; do ln -s "usr/$directory" "$root/$directory"; done
 cat >"$root/stand-in/cargo" <<'SCRIPT'
 #!/bin/sh -e
+test "$*" = "xtask dist"
 test -f "$HUBBUB_EMBED_WEB/index.html"
 /toolchain/bin/cargo metadata --offline --no-deps --format-version 1 >/dev/null
 mkdir -p target/dist
@@ -24,6 +25,7 @@ cp /prebuilt target/dist/hubbub
 cp /prebuilt-bench target/dist/hubbub-bench
 SCRIPT
 chmod +x "$root/stand-in/cargo"
+ln -s /usr/bin/true "$root/stand-in/rustup"
 # `npm ci` installs from the cache that this machine's own installation filled.
 buildah config --env PATH=/stand-in:/node/bin:/toolchain/bin:/usr/bin --env npm_config_offline=true --env npm_config_cache=/npm \
     --env "npm_config_registry=$(npm config get registry)" "$builder"

@@ -29,7 +29,7 @@ pub struct Options {
     /// Count instructions, allocations, system calls and context switches per post and per connection
     #[arg(long, conflicts_with_all = ["peers", "regression", "realistic", "audience"])]
     counts: bool,
-    /// Offer up to four times the capacity to one node, to three and to Centrifugo, which is downloaded
+    /// Compare the capacity of one core with Centrifugo's, which is downloaded, and offer up to four times as much
     #[arg(long, conflicts_with_all = ["peers", "regression", "realistic", "audience", "counts"])]
     overload: bool,
     /// Add, remove and restart nodes behind nginx under steady traffic

@@ -10,22 +10,26 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{doctor, run};
 
-/// Arguments of `hubbub-bench`. The compiler treats code that none of them reaches as cold. The workloads of `peers`, `counts` and
-/// `components` are left out, so that they measure the gain on traffic that the build has not seen.
+/// Arguments of `hubbub-bench`. The compiler treats code that none of them reaches as cold. The `overload` runs reach the code that
+/// only a busy node takes, in small rooms, in large rooms and in a cluster.
 const TRAINING: &[&str] = &[
     "realistic --users 3000 --seconds 15 --features --steps 0",
     "run product --start --duration 15s",
     "run town --start --users 1000 --duration 15s",
     "run soak --start --cluster --nodes 3 --duration 15s",
     "audience --viewers 1000 --likes --posters 100 --rate 10 --seconds 10",
+    "overload --sides default --nodes 1 --connections 3000 --room-sizes 2,10 --capacity 5000 --seconds 2",
+    "overload --sides default --nodes 1 --connections 3000 --room-sizes 100 --capacity 1000 --seconds 2",
+    "overload --sides default --nodes 3 --connections 3000 --room-sizes 2,10 --capacity 2500 --seconds 2",
 ];
 
 /// The harness's exit codes for missed latency thresholds, which an instrumented server is not expected to meet.
 const THRESHOLD_EXIT_CODES: [i32; 2] = [98, 99];
 
 pub fn run() -> Result<()> {
-    // Node and npm build the embedded client.
-    doctor::require(&doctor::REQUIRED[..5])?;
+    // Node and npm build the embedded client, unless the variable selects a prebuilt one or none.
+    let builds_client = std::env::var_os("HUBBUB_EMBED_WEB").is_none_or(|source| source.is_empty() || source == "build");
+    doctor::require(&doctor::REQUIRED[..if builds_client { 5 } else { 3 }])?;
     let compiler = Compiler::find()?;
     let target = std::path::absolute(run::target_folder()?)?;
     let raw = target.join("profile/raw");
