@@ -266,6 +266,9 @@ plain! {
         at: Option<u64>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<u16>,
+        /// Return reactions as totals in `reactions`, instead of as events in `marks`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        totals: bool,
     }
     /// Request the state hash of the events `from` to `to`, inclusive.
     StateHash { id: u32, room: RoomId, from: u64, to: u64 }
@@ -313,6 +316,9 @@ plain! {
         before: Option<u64>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         limit: Option<u16>,
+        /// Return reactions as totals in `reactions`, instead of as events in `marks`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        totals: bool,
     }
 }
 

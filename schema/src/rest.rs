@@ -51,6 +51,7 @@ mod people;
 mod previews;
 mod privacy;
 mod profile_reports;
+mod reactions;
 mod recovery;
 mod room_types;
 mod rules;
@@ -81,6 +82,7 @@ pub use people::*;
 pub use previews::*;
 pub use privacy::*;
 pub use profile_reports::*;
+pub use reactions::*;
 pub use recovery::*;
 pub use room_types::*;
 pub use rules::*;
@@ -309,11 +311,17 @@ response_bodies! {
         ordinal: u64,
         events: Vec<Event>,
         marks: Vec<Event>,
+        /// With `totals`, the reactions of these messages, which `marks` then omits.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reactions: Vec<MessageReactions>,
     }
     /// `GET /v1/rooms/{room}/pins`: pinned messages with their later edits, reactions and pins; apply them like a history page.
     Pins {
         events: Vec<Event>,
         marks: Vec<Event>,
+        /// With `totals`, the reactions of these messages, which `marks` then omits.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reactions: Vec<MessageReactions>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,
     }

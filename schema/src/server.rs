@@ -209,6 +209,9 @@ server_events! {
         ordinal: u64,
         events: Vec<Event>,
         marks: Vec<Event>,
+        /// With `totals`, the reactions of these messages, which `marks` then omits.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reactions: Vec<crate::rest::MessageReactions>,
     }
     /// SHA-256 as lower-case hex.
     StateHash { id: u32, room: RoomId, from: u64, to: u64, hash: String }

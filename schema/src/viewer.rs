@@ -58,6 +58,9 @@ server_events! {
         head: u64,
         events: Vec<Event>,
         marks: Vec<Event>,
+        /// With `totals`, the reactions of these messages, which `marks` then omits.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reactions: Vec<crate::rest::MessageReactions>,
         authors: Vec<Author>,
     }
     /// Receipts for your own messages in a room of more than 100 members.

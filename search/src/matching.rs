@@ -57,6 +57,11 @@ impl Expression {
         self.clauses.iter().all(|clause| clause.iter().any(|term| term.filter.is_some() || term.score(&haystack).is_some()))
     }
 
+    /// Whether a message's reactions can affect its score.
+    pub fn has_reaction_filter(&self) -> bool {
+        self.clauses.iter().flatten().any(|term| matches!(term.filter, Some(Filter::Reaction(_))))
+    }
+
     /// Lets a caller skip the messages without reactions before it analyses their text.
     pub fn requires_reaction(&self) -> bool {
         self.clauses.iter().any(|clause| clause.iter().all(|term| !term.is_negated && matches!(term.filter, Some(Filter::Reaction(_)))))

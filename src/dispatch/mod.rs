@@ -262,8 +262,8 @@ impl Dispatcher {
 
     /// Serves a cached page without a task, because most reads are for the latest page of a busy room.
     fn handle_history(self: &Arc<Self>, connection: ConnectionId, user: UserId, format: Format, request: History) {
-        let History { id, room, before, after, around, at, limit } = request;
-        let query = PageQuery { room, before, after, around, at, limit };
+        let History { id, room, before, after, around, at, limit, totals } = request;
+        let query = PageQuery { room, before, after, around, at, limit, totals };
         if let Some(page) = self.node.cached_page(user, query, format) {
             return self.queue_for(connection).push(WorkerCommand::Page { connection, id, page });
         }

@@ -40,7 +40,7 @@ fn next_seq(client: &mut Client) -> u64 {
 
 fn page(connection: ConnectionId, room: RoomId, to: u64, head: u64) -> WorkerCommand {
     let format = Format::Json;
-    let bytes = format.encode(&Page { room, from: 1, to, head, ordinal: to, events: Vec::new(), marks: Vec::new() });
+    let bytes = format.encode(&Page { room, from: 1, to, head, ordinal: to, events: Vec::new(), marks: Vec::new(), reactions: Vec::new() });
     WorkerCommand::Page { connection, id: 1, page: EncodedPage { room, to, head, format, bytes } }
 }
 
@@ -168,7 +168,16 @@ fn pages_that_do_not_fit_get_busy_and_the_connection_stays_open() {
         let (mut neighbour, _) = edge.member(user(2), &[room(2)]);
         let ServerEvent::Event(event) = message(room(1), 1, &"x".repeat(text_bytes)).event().clone() else { panic!() };
         let format = Format::Json;
-        let bytes = format.encode(&Page { room: room(1), from: 1, to: 1, head: 1, ordinal: 1, events: vec![event], marks: Vec::new() });
+        let bytes = format.encode(&Page {
+            room: room(1),
+            from: 1,
+            to: 1,
+            head: 1,
+            ordinal: 1,
+            events: vec![event],
+            marks: Vec::new(),
+            reactions: Vec::new(),
+        });
         let send_page = |id| {
             let page = EncodedPage { room: room(1), to: 1, head: 1, format, bytes: bytes.clone() };
             edge.send_command(WorkerCommand::Page { connection, id, page });
@@ -245,7 +254,8 @@ fn page_uses_the_connection_format_and_request_id_and_releases_its_permit() {
         let edge = TestEdge::with(Limits { requests_in_flight_max: 1, ..Limits::default() });
         let (mut client, connection) = edge.member_in(format, user(1), &[room(1)]);
         let ServerEvent::Event(event) = message(room(1), 1, &"said ".repeat(100)).event().clone() else { panic!() };
-        let page = Page { room: room(1), from: 1, to: 1, head: 1, ordinal: 1, events: vec![event], marks: Vec::new() };
+        let page =
+            Page { room: room(1), from: 1, to: 1, head: 1, ordinal: 1, events: vec![event], marks: Vec::new(), reactions: Vec::new() };
         for id in [7, 70_000] {
             client.write(&crate::support::ws_client::frame(opcode(format), &format.encode(&history_request(id))));
             let WorkerEvent::Event { format: request_format, .. } = edge.next_worker_event() else { panic!("expected a request") };
@@ -265,7 +275,7 @@ fn opcode(format: Format) -> u8 {
     if format == Format::Json { 0x81 } else { 0x82 }
 }
 fn history_request(id: u32) -> ClientEvent {
-    ClientEvent::History(History { id, room: room(1), before: None, after: None, around: None, at: None, limit: None })
+    ClientEvent::History(History { id, room: room(1), before: None, after: None, around: None, at: None, limit: None, totals: false })
 }
 
 #[test]

@@ -87,7 +87,16 @@ fn page_that_ends_pull_mode_is_not_followed_by_the_held_events_it_covers() {
     let (client, connection) = &mut members[0];
     edge.queues[0].push_all([1, 3].into_iter().flat_map(|seq| separate_batch(seq, *connection)));
     assert_eq!(received(client, 2), [1, 0], "`behind` follows the gap");
-    let bytes = Format::Json.encode(&Page { room: room(1), from: 2, to: 12, head: 12, ordinal: 12, events: vec![], marks: vec![] });
+    let bytes = Format::Json.encode(&Page {
+        room: room(1),
+        from: 2,
+        to: 12,
+        head: 12,
+        ordinal: 12,
+        events: vec![],
+        marks: vec![],
+        reactions: Vec::new(),
+    });
     let page = EncodedPage { room: room(1), to: 12, head: 12, format: Format::Json, bytes };
     let page = WorkerCommand::Page { connection: *connection, id: 1, page };
     edge.queues[0].push_all((4..=12).flat_map(|seq| separate_batch(seq, *connection)).chain([page]).chain(separate_batch(13, *connection)));
@@ -116,7 +125,16 @@ fn responses_overtake_a_sliced_fan_out_but_subscriptions_keep_their_seq() {
 fn a_page_or_an_unsubscribe_waits_for_a_fan_out_without_holding_up_other_connections() {
     let (edge, mut members) = large_room(Limits { slice_members: 4, ..Limits::default() });
     let [paging, leaving, last] = [37, 38, 39].map(|n| members[n].1);
-    let bytes = Format::Json.encode(&Page { room: room(1), from: 1, to: 1, head: 1, ordinal: 1, events: vec![], marks: vec![] });
+    let bytes = Format::Json.encode(&Page {
+        room: room(1),
+        from: 1,
+        to: 1,
+        head: 1,
+        ordinal: 1,
+        events: vec![],
+        marks: vec![],
+        reactions: Vec::new(),
+    });
     edge.queues[0].push_all([
         WorkerCommand::Batch { room: room(1), events: vec![message(room(1), 1, "text")], removed: None },
         WorkerCommand::Page { connection: paging, id: 1, page: EncodedPage { room: room(1), to: 1, head: 1, format: Format::Json, bytes } },

@@ -153,6 +153,8 @@ class Routes(unittest.TestCase):
         ann.does("edit", {"text": "hello, all"}, uuid7(), room=group, seq=seq)
         self.assertEqual(bob.call("edit", {"text": "mine"}, uuid7(), room=group, seq=seq)[1]["code"], "forbidden")
         bob.does("react", room=group, seq=seq, emoji="👍🏽", key=uuid7())
+        self.assertEqual(ann.does("reactionTotals", room=group, query={"seqs": seq})["reactions"][0]["totals"][0]["count"], 1)
+        self.assertEqual([entry["emoji"] for entry in ann.does("listReactions", room=group, seq=seq)["reactions"]], ["👍🏽"])
         bob.does("unreact", room=group, seq=seq, emoji="👍🏽", key=uuid7())
         ann.does("pin", room=group, seq=seq, key=uuid7())
         self.assertEqual([event["seq"] for event in bob.does("pins", room=group)["events"]], [seq])

@@ -9,16 +9,23 @@ use store::Range;
 use store::records::decode;
 
 use super::Reader;
+use crate::journal::weight;
 
 /// Annotation rows per store call.
 const ROWS_PAGE: usize = 1_000;
-/// Rows per store call once reactions are skipped.
+/// The fewest rows per store call once reactions are skipped.
 const SKIPPING_ROWS_PAGE: usize = 16;
+/// A scan that expects few rows starts with this many for each seq of its range, so that it reads little of a popular message.
+const ROWS_PER_SEQ: usize = 4;
 
 impl Reader {
-    /// A reader whose annotations lack the stored reactions, so that a page costs about the same however popular its messages are.
-    pub(crate) fn without_reactions(&self) -> Self {
-        Self { reads_reactions: false, ..self.clone() }
+    /// A reader whose annotations lack reactions, so that a page costs about the same however popular its messages are.
+    pub fn without_reactions(&self) -> Self {
+        self.with_reaction_marks(false)
+    }
+
+    pub(crate) fn with_reaction_marks(&self, reads_reactions: bool) -> Self {
+        Self { reads_reactions, ..self.clone() }
     }
 
     /// Calls `apply` with the reactions to the `targets`, their deletions, and other events. The last call for a reaction is its state.
@@ -34,8 +41,9 @@ impl Reader {
             return Ok(());
         }
         let tail = self.tail_outline(room).await?;
-        // A deletion sorts before the reactions that it removes, and a reaction with text can have two rows.
-        let mut unordered = Vec::new();
+        // A deletion sorts before the reactions that it removes. A reaction with text can have two rows, among those of its user.
+        let mut deletions = Vec::new();
+        let mut with_text: Vec<Event> = Vec::new();
         while let Some((first, from)) = next {
             let bucket_end = (HistoryRow::bucket(first) + 1) * limits::HISTORY_BUCKET;
             let last = targets.range(first..=bucket_end).next_back().map_or(first, |last| *last);
@@ -45,9 +53,14 @@ impl Reader {
             for row in &rows {
                 let Annotation(event) = decode(row)?;
                 reached = event.body.target().unwrap_or(reached);
+                if with_text.last().is_some_and(|last| last.user != event.user) {
+                    with_text.sort_by_key(|event| event.seq);
+                    with_text.drain(..).for_each(|event| apply(&event));
+                }
                 match &event.body {
                     EventBody::React { emoji, .. } if !schema::emoji::is_text(emoji) => apply(&event),
-                    EventBody::React { .. } | EventBody::Delete { .. } => unordered.push(event),
+                    EventBody::React { .. } => with_text.push(event),
+                    EventBody::Delete { .. } => deletions.push(event),
                     _ => {}
                 }
             }
@@ -57,8 +70,8 @@ impl Reader {
                 None => start_after(last),
             };
         }
-        unordered.sort_by_key(|event| event.seq);
-        for event in unordered.iter().chain(tail.iter().map(Arc::as_ref)) {
+        with_text.sort_by_key(|event| event.seq);
+        for event in with_text.iter().chain(&deletions).chain(tail.iter().map(Arc::as_ref)) {
             apply(event);
         }
         Ok(())
@@ -74,32 +87,36 @@ impl Reader {
     /// Like `annotations`, including those that lie within the range.
     pub(super) async fn all_annotations(&self, room: RoomId, from: u64, to: u64, tail: &[Arc<Event>]) -> Result<Vec<Event>, store::Error> {
         let annotations_max = if self.reads_reactions { ANNOTATIONS_MAX } else { 0 };
+        let is_full = |kept: usize| kept >= annotations_max || self.allowance.as_ref().is_some_and(|allowance| allowance.is_spent());
         let mut last = BTreeMap::new();
         let mut next = from;
         while next <= to {
             let end = to.min((HistoryRow::bucket(next) + 1) * limits::HISTORY_BUCKET);
-            let mut range = Range::all(Annotation::partition(room, next), ROWS_PAGE)
+            let expected = SKIPPING_ROWS_PAGE + (end - next) as usize * ROWS_PER_SEQ;
+            let first_page = if is_full(last.len()) { expected.min(ROWS_PAGE) } else { ROWS_PAGE };
+            let mut range = Range::all(Annotation::partition(room, next), first_page)
                 .from(next.to_be_bytes().to_vec())
                 .to((end + 1).to_be_bytes().to_vec());
             loop {
                 let rows = self.env.records.scan(range.clone()).await?;
                 for row in &rows {
-                    let Annotation(event) = decode(row)?;
-                    if last.len() < annotations_max || !matches!(event.body, EventBody::React { .. }) {
-                        keep_last(&mut last, event);
+                    if !(is_reaction(&row.key.sort) && is_full(last.len())) {
+                        self.keep_last(&mut last, decode::<Annotation>(row)?.0)?;
                     }
                 }
                 let Some(row) = rows.get(range.limit - 1) else { break };
-                let skips_reactions = last.len() >= annotations_max;
+                let skips_reactions = is_reaction(&row.key.sort) && is_full(last.len());
                 range = range.from(next_sort_key(&row.key.sort, skips_reactions));
-                range.limit = if skips_reactions { SKIPPING_ROWS_PAGE } else { ROWS_PAGE };
+                range.limit = if skips_reactions { first_page.min(SKIPPING_ROWS_PAGE * ROWS_PER_SEQ) } else { ROWS_PAGE };
             }
             next = end + 1;
         }
         for event in tail.iter().filter(|e| e.body.target().is_some_and(|target| (from..=to).contains(&target))) {
-            keep_last(&mut last, (**event).clone());
+            if self.reads_reactions || !matches!(event.body, EventBody::React { .. }) {
+                self.keep_last(&mut last, (**event).clone())?;
+            }
         }
-        let deleted: Vec<u64> =
+        let deleted: BTreeSet<u64> =
             last.values().filter(|e| matches!(e.body, EventBody::Delete { .. })).filter_map(|e| e.body.target()).collect();
         let mut annotations: Vec<Event> = last
             .into_values()
@@ -108,16 +125,25 @@ impl Reader {
         annotations.sort_by_key(|e| e.seq);
         Ok(annotations)
     }
+
+    fn keep_last(&self, last: &mut BTreeMap<(u64, Vec<u8>), Event>, event: Event) -> Result<(), store::Error> {
+        let Some(key) = event.annotation_key() else { return Ok(()) };
+        let existing = last.get(&key).map(|existing| existing.seq);
+        if let (None, Some(allowance)) = (existing, &self.allowance) {
+            allowance.charge(weight(&event))?;
+        }
+        if existing.is_none_or(|seq| seq <= event.seq) {
+            last.insert(key, event);
+        }
+        Ok(())
+    }
 }
 
-/// Beyond this many annotations, a page's reactions are incomplete. It still has every edit, without which it would show earlier text.
+/// Beyond this many annotations, a page's `marks` lack reactions. It still has every edit, without which it would show earlier text.
 const ANNOTATIONS_MAX: usize = 20_000;
 
-fn keep_last(last: &mut BTreeMap<(u64, Vec<u8>), Event>, event: Event) {
-    let Some(key) = event.annotation_key() else { return };
-    if last.get(&key).is_none_or(|existing| existing.seq <= event.seq) {
-        last.insert(key, event);
-    }
+fn is_reaction(sort: &[u8]) -> bool {
+    sort.get(size_of::<u64>()) == Some(&b'r')
 }
 
 /// Where a scan continues after `sort`. Skips the rest of a message's edit history (`h` rows): its last edit has a row of its own.

@@ -8,16 +8,18 @@ use schema::error::RequestError;
 use schema::future::boxed;
 use schema::record::ExpiredRange;
 use schema::{Event, EventBody, RoomId, UserId, limits, rest};
-use store::{Error, code_of};
+use store::Error;
 
-use super::page::PAGE_BYTES_MAX;
-use super::{LatestEdits, PageQuery, Reader, View};
+use super::page::{PAGE_BYTES_MAX, marks_fit};
+use super::{LatestEdits, PageQuery, ReadPermit, Reader, View};
 use crate::journal::weight;
 
 /// Maximum events per read. If a full read contains no wanted event, the scan jumps to the nearest message.
 const CHUNK_MAX: u64 = 500;
 /// Reads per scan. After that the page is returned short and the client continues from its end.
 const CHUNKS_MAX: usize = 32;
+/// The same for the deleted messages that a page's scan passes, because each has a mark.
+const DELETED_MAX: usize = 1_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Direction {
@@ -33,12 +35,14 @@ enum Relevance {
     /// It is included until the scan has as many of these as its limit, and omitted after that.
     Optional,
     Omitted,
+    /// It is omitted. If it was a message, the page has its deletion.
+    Erased,
 }
 
 impl Reader {
     /// Up to `limit` timeline events with their latest annotations, and up to as many membership changes. `from..=to` is the range covered,
     /// and contains no other messages.
-    pub(crate) async fn compact_page(&self, view: &View, user: UserId, query: PageQuery) -> Result<rest::Page, RequestError> {
+    pub(crate) async fn compact_page(&self, view: &View, user: UserId, query: PageQuery) -> Result<(rest::Page, ReadPermit), RequestError> {
         let span = self.span_for(view, user, query).await?;
         let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
         let (pivot, newer) = match (query.after, query.around.or(query.at)) {
@@ -46,22 +50,39 @@ impl Reader {
             (None, Some(_)) => (span.focus, limit / 2),
             (None, None) => (span.to, 0),
         };
-        let mut page = self.read_compact(query.room, view, pivot, limit - newer, newer).await.map_err(code_of)?;
+        let room = query.room;
+        let reader = self.with_reaction_marks(self.reads_reactions && !query.totals);
+        let read = |reader: Self| async move { reader.read_compact(room, view, pivot, limit - newer, newer).await };
+        let (mut page, permit) = reader.with_permit(read).await?;
+        if query.totals {
+            page.reactions = self.reaction_totals(room, view, &page.events, Some(user)).await?;
+        }
         if span.is_current_only {
             LatestEdits::among(&page.marks).apply(&mut page.events);
         }
-        Ok(page)
+        Ok((page, permit))
     }
 
-    /// `older` events up to and including `pivot`, and `newer` events after it.
+    /// `older` events up to and including `pivot`, and `newer` events after it. There are fewer if their marks are too large.
     pub(crate) async fn read_compact(
         &self,
         room: RoomId,
         view: &View,
         pivot: u64,
-        older: usize,
-        newer: usize,
+        mut older: usize,
+        mut newer: usize,
     ) -> Result<rest::Page, Error> {
+        loop {
+            let page = self.scan_compact(room, view, pivot, older, newer).await?;
+            if older.max(newer) <= 1 || marks_fit(&page.marks) {
+                return Ok(page);
+            }
+            older = older.min(page.events.len()).div_ceil(2).max(older.min(1));
+            newer = newer.min(page.events.len()).div_ceil(2).max(newer.min(1));
+        }
+    }
+
+    async fn scan_compact(&self, room: RoomId, view: &View, pivot: u64, older: usize, newer: usize) -> Result<rest::Page, Error> {
         let tail = self.tail_outline(room).await?;
         let expired = self.expired_ranges(room).await?;
         let (mut events, below) = self.scan(room, &expired, 1..=pivot, Direction::Older, older, in_timeline).await?;
@@ -78,7 +99,7 @@ impl Reader {
         }
         marks.extend(self.all_annotations(room, next, to, &tail).await?);
         marks.sort_by_key(|annotation| annotation.seq);
-        Ok(rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events, marks })
+        Ok(rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events, marks, reactions: Vec::new() })
     }
 
     /// Up to `limit` of the latest messages up to `head`, oldest first, without their annotations.
@@ -136,6 +157,8 @@ impl Reader {
             let mut size = limit as u64;
             let mut counted = 0;
             let mut optional = 0;
+            let mut deleted = 0;
+            let mut last_erased_ordinal = None;
             for _ in 0..CHUNKS_MAX {
                 if low > high || limit == 0 {
                     break;
@@ -162,6 +185,14 @@ impl Reader {
                         Relevance::Counted => counted += 1,
                         Relevance::Optional if optional < limit => optional += 1,
                         Relevance::Optional | Relevance::Omitted => continue,
+                        Relevance::Erased => {
+                            // Erased edits repeat the ordinal of the message before them.
+                            deleted += usize::from(last_erased_ordinal.replace(event.ordinal) != Some(event.ordinal));
+                            if deleted == DELETED_MAX {
+                                return Ok((found, low..=high));
+                            }
+                            continue;
+                        }
                     }
                     bytes += weight(event);
                     found.push(Event::clone(event));
@@ -200,7 +231,8 @@ fn in_timeline(body: &EventBody) -> Relevance {
     match body {
         EventBody::Member { .. } | EventBody::DevicesChanged { .. } => Relevance::Optional,
         EventBody::HistoryDropped { .. } => Relevance::Omitted,
-        _ if body.target().is_some() || *body == EventBody::Erased => Relevance::Omitted,
+        EventBody::Erased => Relevance::Erased,
+        _ if body.target().is_some() => Relevance::Omitted,
         _ => Relevance::Counted,
     }
 }

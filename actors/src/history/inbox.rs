@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use schema::fate::Removal;
 use schema::peer::SessionRoom;
 use schema::{Event, EventBody, RoomId, UserId, limits};
 use store::Error;
@@ -48,15 +47,10 @@ impl Default for InboxCache {
 }
 
 impl Reader {
-    /// Returns the room's last message with text, and its first members.
+    /// Returns the room's last message with text but without its reactions, and its first members.
     pub(crate) async fn preview(&self, room: RoomId, view: &View) -> Result<(AnnotatedMessages, Vec<UserId>), Error> {
         if let Some(cached) = self.inbox.previews.get(&room).filter(|cached| cached.head == view.head) {
-            let mut last_message = cached.last_message.clone();
-            // Erasure can remove the text of a reaction without an event.
-            if last_message.annotations.iter().any(|annotation| annotation.redacted(Removal::Erasure).is_some()) {
-                last_message.annotations = self.annotate(room, view, &last_message.messages).await?.0;
-            }
-            return Ok((last_message, cached.members.clone()));
+            return Ok((cached.last_message.clone(), cached.members.clone()));
         }
         let last_message = self.last_readable(room, view).await?;
         let mut members: Vec<UserId> = match view.pair {

@@ -17,6 +17,7 @@ mod hidden;
 mod inbox;
 mod known;
 mod lookup;
+mod memory;
 mod mentions;
 mod owner;
 mod page;
@@ -24,10 +25,12 @@ mod permit;
 mod pins;
 mod prefetched;
 mod purge;
+mod reactions;
 mod redact;
 mod rooms;
 mod selected;
 pub(crate) mod summary;
+mod tally;
 mod transcript;
 mod unread;
 mod view;
@@ -57,6 +60,7 @@ use edits::LatestEdits;
 pub use crate::journal::View;
 pub use damage::empty_if_damaged;
 pub(crate) use edits::removes_text;
+pub use memory::ReadPermit;
 pub use owner::ALL_MESSAGES;
 pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
@@ -64,6 +68,7 @@ pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use prefetched::{PrefetchedTail, replayed_range};
 pub(crate) use rooms::{ROOMS_PAGE, presence_rooms, room_list, rooms_in, with_remaining_rows};
+pub use selected::SelectedMessages;
 pub use transcript::{AnnotatedMessages, PageStart};
 pub use unread::Unread;
 pub(crate) use unread::{Counted, OverBudget, ScanBudget};
@@ -90,6 +95,10 @@ pub struct Reader {
     summary_writes: Arc<Semaphore>,
     prefetched: Option<Arc<FastMap<RoomId, PrefetchedTail>>>,
     keeps_edit_history: Arc<AtomicBool>,
+    tallies: Arc<reactions::TallyCache>,
+    pools: Arc<memory::ReadPools>,
+    /// Set during a read that holds a memory permit.
+    allowance: Option<Arc<memory::Allowance>>,
     reads_reactions: bool,
     pub(crate) restrictions: SharedSource,
 }
@@ -113,6 +122,9 @@ impl Reader {
             summary_writes: Arc::new(Semaphore::new(summary::WRITES_MAX)),
             prefetched: None,
             keeps_edit_history: Arc::new(AtomicBool::new(true)),
+            tallies: Arc::default(),
+            pools: Arc::default(),
+            allowance: None,
             reads_reactions: true,
         }
     }

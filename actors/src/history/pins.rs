@@ -4,31 +4,43 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schema::record::Annotation;
+use schema::rest::MessageReactions;
 use schema::{Event, EventBody, RoomId};
 use store::{Range, RecordsExt};
 
-use super::{LatestEdits, Reader};
+use super::page::PAGE_BYTES_MAX;
+use super::{LatestEdits, ReadPermit, Reader};
+use crate::journal::weight;
 
 /// Pinned messages and their annotations. Apply both, as with a page.
 #[derive(Debug, Default)]
 pub struct Pinned {
     pub events: Vec<Event>,
     pub annotations: Vec<Event>,
+    pub reactions: Vec<MessageReactions>,
+    pub permit: ReadPermit,
     /// The `after` value for the next page, or `None` on the last page.
     pub next: Option<u64>,
 }
 
 impl Reader {
-    /// Returns the pinned messages with a seq above `after`, in ascending order, including changes in the tail.
+    /// Returns the pinned messages with a seq above `after`, in ascending order, including changes in the tail. A large page ends early.
     pub async fn pins(&self, room: RoomId, after: u64, limit: usize) -> Result<Pinned, store::Error> {
         let tail = self.tail_outline(room).await?;
         let (pinned, next) = self.pin_page(room, after, limit, &tail).await?;
         let mut found = Pinned { next, ..Pinned::default() };
+        let mut bytes = 0;
         for target in pinned {
+            if bytes > PAGE_BYTES_MAX {
+                found.next = Some(target - 1);
+                break;
+            }
             let events = self.events(room, target, target).await?;
             for event in events.iter().filter(|event| matches!(event.body, EventBody::Message(_))) {
                 found.events.push((**event).clone());
-                found.annotations.extend(self.annotations(room, target, target, &tail).await?);
+                let annotations = self.annotations(room, target, target, &tail).await?;
+                bytes += weight(event) + annotations.iter().map(weight).sum::<usize>();
+                found.annotations.extend(annotations);
             }
         }
         if !self.keeps_edit_history() {

@@ -1,7 +1,9 @@
 //! Removes the text of events other than messages from the projections. Messages are removed by deleting them.
 
+use std::collections::BTreeSet;
+
 use schema::record::{Annotation, ERASURE_STAMP, HistoryRow, Record, SettingsRow};
-use schema::{Event, EventBody};
+use schema::{Event, EventBody, RoomId};
 use store::Write;
 
 use super::Reader;
@@ -9,6 +11,7 @@ use super::Reader;
 impl Reader {
     /// Stores the second event of each pair in place of the first. The writes win over any later projection of the original.
     pub async fn redact(&self, replacements: Vec<(&Event, Event)>) -> Result<(), store::Error> {
+        let rooms: BTreeSet<RoomId> = replacements.iter().map(|(original, _)| original.room).collect();
         let mut writes = Vec::new();
         for (original, redacted) in replacements {
             let stamp = ERASURE_STAMP + original.seq;
@@ -33,6 +36,10 @@ impl Reader {
             return Ok(());
         }
         self.env.records.put_many(writes).await?;
+        for room in rooms {
+            self.cache.invalidate_pages(room);
+            self.tallies.invalidate(room);
+        }
         self.env.records.sync().await
     }
 }

@@ -4,15 +4,25 @@ use std::collections::HashSet;
 
 use futures_util::future::try_join_all;
 use schema::record::HistoryRow;
+use schema::rest::MessageReactions;
 use schema::{Event, EventBody, RoomId};
 use store::Range;
 use store::records::decode;
 
 use super::damage::scan_readable;
-use super::{LatestEdits, Reader};
+use super::{LatestEdits, ReadPermit, Reader};
 
 /// Messages read at the same time.
 const CHUNK: usize = 32;
+
+/// Undeleted messages and their latest annotations.
+#[derive(Debug)]
+pub struct SelectedMessages {
+    pub events: Vec<Event>,
+    pub marks: Vec<Event>,
+    pub reactions: Vec<MessageReactions>,
+    pub permit: ReadPermit,
+}
 
 impl Reader {
     /// The undeleted messages among `seqs`, in that order, and their latest edits, reactions and pins.

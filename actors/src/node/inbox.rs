@@ -216,8 +216,11 @@ impl Node {
     }
 
     /// Returns the room's last message, and its first members. Both are empty if the room is damaged.
-    pub async fn inbox_preview(&self, entry: &InboxEntry) -> Result<(AnnotatedMessages, Vec<UserId>), store::Error> {
-        empty_if_damaged(self.reader().preview(entry.state.room, &entry.view).await)
+    pub async fn inbox_preview(&self, user: UserId, entry: &InboxEntry) -> Result<(AnnotatedMessages, Vec<UserId>), store::Error> {
+        let room = entry.state.room;
+        let (mut last, members) = empty_if_damaged(self.reader().preview(room, &entry.view).await)?;
+        last.reactions = empty_if_damaged(self.reader().reaction_totals(room, &entry.view, &last.messages, Some(user)).await)?;
+        Ok((last, members))
     }
 
     /// Sets `unread` where it is 0, and in the most recently active of the other rooms. A count that fails or is over the budget is left unset.
@@ -264,6 +267,11 @@ impl Node {
         {
             return Err(ErrorCode::NotFound.into());
         }
-        Ok(self.reader().annotated_messages(room, &view, start, limit).await.map_err(code_of)?)
+        let view = &view;
+        let reader = self.reader();
+        let (mut page, _permit) =
+            reader.with_permit(|reader| async move { reader.annotated_messages(room, view, start, limit).await }).await?;
+        page.reactions = reader.reaction_totals(room, view, &page.messages, member).await?;
+        Ok(page)
     }
 }

@@ -9,6 +9,7 @@ mod load;
 mod markers;
 mod observe;
 mod queries;
+mod reactions;
 mod repair;
 mod revalidation;
 mod services;

@@ -18,7 +18,7 @@ use store::code_of;
 use super::Node;
 use crate::delivery::presence::ANY_ROOM;
 use crate::delivery::stored_receipts;
-use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged, presence_rooms};
+use crate::history::{Confirmation, PageQuery, Pinned, ReadPermit, View, empty_if_damaged, presence_rooms};
 use crate::history::{EncodedPage, room_state};
 use crate::limits::shed::Class;
 use crate::restrictions::{Concealed, RestrictionSource};
@@ -51,7 +51,7 @@ impl Node {
     }
 
     /// A page in which edits, reactions and pins do not count towards the limit. Errors: as `Reader::page`.
-    pub async fn compact_page(&self, user: UserId, query: PageQuery) -> Result<rest::Page, RequestError> {
+    pub async fn compact_page(&self, user: UserId, query: PageQuery) -> Result<(rest::Page, ReadPermit), RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(query.room).await?.ok_or(ErrorCode::NotFound)?;
         self.services.reader.compact_page(&view, user, query).await
@@ -172,10 +172,17 @@ impl Node {
     }
 
     /// The pinned messages of a room above `after`. Errors: `not_found`.
-    pub async fn pins(&self, user: UserId, room: RoomId, after: u64, limit: usize) -> Result<Pinned, ErrorCode> {
+    pub async fn pins(&self, user: UserId, room: RoomId, after: u64, limit: usize, totals: bool) -> Result<Pinned, ErrorCode> {
         self.services.shed.check(Class::History).map_err(|refused| refused.code)?;
-        self.check_member(room, user).await?;
-        self.services.reader.pins(room, after, limit).await.map_err(code_of)
+        let view = self.readable_view(user, room).await?;
+        let reader = self.services.reader.with_reaction_marks(!totals);
+        let read = reader.with_permit(|reader| async move { reader.pins(room, after, limit).await });
+        let (mut pinned, permit) = read.await.map_err(code_of)?;
+        pinned.permit = permit;
+        if totals {
+            pinned.reactions = reader.reaction_totals(room, &view, &pinned.events, Some(user)).await.map_err(code_of)?;
+        }
+        Ok(pinned)
     }
 
     /// The read receipts of a room's members, consistent with those sent over WebSockets.

@@ -44,23 +44,24 @@ impl Node {
     }
 
     /// A compact page with the names of its authors. Errors: as [`Self::compact_page`].
-    pub async fn message_page(&self, user: UserId, Messages { id, room, before, limit }: Messages) -> Result<MessagePage, RequestError> {
-        let page = self.compact_page(user, PageQuery { room, before, limit, ..PageQuery::default() }).await?;
-        let rest::Page { from, to, head, events, marks, .. } = page;
+    pub async fn message_page(&self, user: UserId, request: Messages) -> Result<MessagePage, RequestError> {
+        let Messages { id, room, before, limit, totals } = request;
+        let (page, _permit) = self.compact_page(user, PageQuery { room, before, limit, totals, ..PageQuery::default() }).await?;
+        let rest::Page { from, to, head, events, marks, reactions, .. } = page;
         let authors = self.reader().authors_of(&events).await.map_err(code_of)?;
-        Ok(MessagePage { id, room, from, to, head, events, marks, authors })
+        Ok(MessagePage { id, room, from, to, head, events, marks, reactions, authors })
     }
 
     /// The response to `messages` for a viewer of level 5. The caller must know that the connection views the room.
     pub async fn viewer_page(
         &self,
         user: Option<UserId>,
-        Messages { id, room, before, limit }: Messages,
+        Messages { id, room, before, limit, .. }: Messages,
     ) -> Result<EncodedEvent, RequestError> {
         self.services.shed.check(Class::History)?;
         let view = self.view(room).await?.ok_or(ErrorCode::NotFound)?;
         let reader = self.services.reader.without_reactions();
-        let page = reader.compact_page(&view, UserId::SYSTEM, PageQuery { room, before, limit, ..PageQuery::default() }).await?;
+        let (page, _permit) = reader.compact_page(&view, UserId::SYSTEM, PageQuery { room, before, limit, ..PageQuery::default() }).await?;
         let rest::Page { from, to, head, events, marks, .. } = page;
         let authors = reader.authors_of(&events).await.map_err(code_of)?;
         let messages = finish(events, &marks);

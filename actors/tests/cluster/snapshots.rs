@@ -156,7 +156,7 @@ async fn old_messages_keep_their_pins_edits_and_totals() {
     let pin = live.iter().find_map(|frame| if let ServerEvent::Pinned(pin) = frame { Some(pin) } else { None }).unwrap();
     assert_eq!((text(&pin.message), pin.totals.counts[0].count, pin.authors[0].user), ("pinned later", 1, user(1)));
 
-    let request = Messages { id: 1, room, before: Some(old[3] + 1), limit: None };
+    let request = Messages { id: 1, room, before: Some(old[3] + 1), limit: None, totals: false };
     let response = node.node.viewer_page(Some(user(3)), request).await.unwrap();
     let ServerEvent::ViewerPage(page) = response.event() else { panic!("expected a page") };
     assert!(page.messages.iter().map(text).eq(["new rules", "liked later", "pinned later", "paged to"]));

@@ -27,7 +27,7 @@ async fn compact_pages_skip_edits_in_both_directions() {
     let all = [1, edited(&fixture, room, 1_200).await, edited(&fixture, room, 0).await, edited(&fixture, room, 1_200).await];
     let head = fixture.execute(user(1), header(room, all[3]), RoomCommand::Pin { target: all[1], on: true }).await.unwrap().seq;
     let newest = PageQuery { room, ..PageQuery::default() };
-    let page = async |query| fixture.node.compact_page(user(1), query).await.unwrap();
+    let page = async |query| fixture.node.compact_page(user(1), query).await.unwrap().0;
     for _ in ["partly in the tail", "projected"] {
         let whole = page(newest).await;
         assert_eq!((whole.from, whole.to, seqs(&whole.events)), (1, head, all.to_vec()));
@@ -93,7 +93,7 @@ async fn compact_page_holds_messages_however_many_joins_lie_between_them() {
         }
     }
     for after in [None, Some(0)] {
-        let page = fixture.node.compact_page(user(1), PageQuery { room, after, limit: Some(10), ..PageQuery::default() }).await.unwrap();
+        let page = fixture.node.compact_page(user(1), PageQuery { room, after, limit: Some(10), ..PageQuery::default() }).await.unwrap().0;
         let (joins, others): (Vec<_>, Vec<_>) = page.events.into_iter().partition(|event| matches!(event.body, EventBody::Member { .. }));
         assert_eq!((seqs(&others), joins.len()), ([&[1], &messages[..]].concat(), 10));
         assert_eq!((page.from, page.to), (1, page.head));

@@ -76,7 +76,7 @@ async fn repair(node: &TestNode, room: RoomId, is_dry_run: bool) -> Result<Repai
 async fn inbox_rooms(node: &TestNode) -> Vec<RoomId> {
     let (entries, _) = node.node.inbox(user(2), InboxQuery { limit: 10, ..InboxQuery::default() }).await.unwrap();
     for entry in &entries {
-        node.node.inbox_preview(entry).await.unwrap();
+        node.node.inbox_preview(user(2), entry).await.unwrap();
         assert!(entry.state.unread > Some(0));
     }
     entries.iter().map(|entry| entry.state.room).collect()

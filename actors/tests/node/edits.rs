@@ -54,7 +54,7 @@ async fn pages(fixture: &TestNode, reader: UserId, room: RoomId) -> String {
             read += str::from_utf8(&page.bytes).unwrap();
         }
     }
-    let compact = fixture.node.message_page(reader, Messages { id: 1, room, before: None, limit: None }).await.unwrap();
+    let compact = fixture.node.message_page(reader, Messages { id: 1, room, before: None, limit: None, totals: false }).await.unwrap();
     format!("{read} {compact:?}")
 }
 
@@ -66,7 +66,7 @@ async fn read_as_viewer(fixture: &TestNode, room: RoomId, connection: u32) -> St
 }
 
 async fn look_up_as_member(fixture: &TestNode, room: RoomId) -> String {
-    let pins = fixture.node.pins(user(2), room, 0, 10).await.unwrap();
+    let pins = fixture.node.pins(user(2), room, 0, 10, false).await.unwrap();
     assert_eq!(pins.events.len(), 1);
     let selected = fixture.node.reader().messages_at(room, &[TARGET]).await.unwrap();
     format!("{:?} {selected:?} {}", (pins.events, pins.annotations), pages(fixture, user(2), room).await)
@@ -134,7 +134,7 @@ async fn reactions_to_another_message_do_not_displace_an_edit() {
     for start in (0..22_000).step_by(100) {
         fixture.node.env().records.put_many((start..start + 100).map(reaction).collect()).await.unwrap();
     }
-    let page = fixture.node.compact_page(UserId::SYSTEM, PageQuery { room, ..PageQuery::default() }).await.unwrap();
+    let (page, _) = fixture.node.compact_page(UserId::SYSTEM, PageQuery { room, ..PageQuery::default() }).await.unwrap();
     assert!(page.marks.len() < 21_000);
     assert!(matches!(&page.events.last().unwrap().body, EventBody::Message(message) if message.text == CURRENT));
 }

@@ -71,7 +71,7 @@ async fn a_deletion_erases_every_version_of_the_custom_data() {
         if is_projected {
             fixture.node.flush().await.unwrap();
         }
-        let marks = fixture.node.compact_page(user(2), PageQuery { room, ..PageQuery::default() }).await.unwrap().marks;
+        let marks = fixture.node.compact_page(user(2), PageQuery { room, ..PageQuery::default() }).await.unwrap().0.marks;
         assert_eq!(marks.iter().map(|mark| mark.seq).collect::<Vec<_>>(), [3, 6], "the latest text and the latest custom data");
         fixture.execute(user(1), header(room, 6), RoomCommand::Delete { target: 2, reason: None }).await.unwrap();
         assert_erased(&read_everything(&fixture, room, 1).await);

@@ -137,7 +137,7 @@ async fn a_custom_only_message_is_previewed_once_an_edit_gives_it_text() {
     let room = fixture.create_group(user(1), &[user(2)]).await;
     let previewed = async || {
         let (entries, _) = fixture.node.inbox(user(2), page_of(1)).await.unwrap();
-        fixture.node.inbox_preview(&entries[0]).await.unwrap().0.messages[0].seq
+        fixture.node.inbox_preview(user(2), &entries[0]).await.unwrap().0.messages[0].seq
     };
     let hello = append(&fixture, 1, room, post("hello")).await;
     let message: schema::event::Message = schema::wire::from_json(br#"{"text":"","custom":{"a":1}}"#).unwrap();
@@ -308,7 +308,7 @@ async fn the_preview_has_the_newest_undeleted_message_with_its_edit() {
     let edited = append(&fixture, 1, room, edit(kept)).await;
     append(&fixture, 1, room, delete(deleted)).await;
     let entry = fixture.node.inbox(user(2), page_of(1)).await.unwrap().0.remove(0);
-    let (last, members) = fixture.node.inbox_preview(&entry).await.unwrap();
+    let (last, members) = fixture.node.inbox_preview(user(2), &entry).await.unwrap();
     assert_eq!((seqs(&last.messages), seqs(&last.annotations)), (vec![kept], vec![edited]));
     assert_eq!(members, (1..=10).map(user).collect::<Vec<_>>());
 }
@@ -358,7 +358,7 @@ async fn a_user_in_too_many_rooms_gets_an_error_when_connecting() {
 async fn previews(node: &Node, user: UserId) -> Vec<(RoomState, AnnotatedMessages, Vec<UserId>)> {
     let mut rows = Vec::new();
     for entry in node.inbox(user, page_of(50)).await.unwrap().0 {
-        let (last, members) = node.inbox_preview(&entry).await.unwrap();
+        let (last, members) = node.inbox_preview(user, &entry).await.unwrap();
         rows.push((entry.state, last, members));
     }
     rows
@@ -402,10 +402,11 @@ async fn a_cached_row_follows_reads_edits_erasure_deletion_and_removal() {
 
     let edited = append(&fixture, 3, room, edit(newer)).await;
     assert_eq!(seqs(&row(2).await.1.annotations), [edited]);
-    append(&fixture, 1, room, RoomCommand::React { target: newer, emoji: "private".into(), on: true }).await;
-    let reaction = row(2).await.1.annotations.pop().unwrap();
-    fixture.node.reader().redact(vec![(&reaction, reaction.redacted(Removal::Erasure).unwrap())]).await.unwrap();
-    assert_eq!(seqs(&row(2).await.1.annotations), [edited]);
+    let seq = append(&fixture, 1, room, RoomCommand::React { target: newer, emoji: "private".into(), on: true }).await;
+    assert_eq!(row(2).await.1.reactions[0].totals[0].emoji, "private");
+    let reaction = fixture.node.reader().events(room, seq, seq).await.unwrap().remove(0);
+    fixture.node.reader().redact(vec![(&*reaction, reaction.redacted(Removal::Erasure).unwrap())]).await.unwrap();
+    assert_eq!(row(2).await.1.reactions, []);
 
     append(&fixture, 3, room, delete(newer)).await;
     let (state, last, _) = row(2).await;

@@ -21,6 +21,7 @@ mod paged_store;
 mod periodic_store;
 mod power_cut;
 mod presence;
+mod reaction_totals;
 mod reactions;
 mod receipts;
 mod recording;

@@ -107,12 +107,12 @@ impl Assistant {
 
     /// The root and the latest replies, and whether there are older replies. The thread index lags, so recent events complete it.
     pub(super) async fn thread_messages(&self, room: RoomId, root: u64, head: u64) -> Result<(Vec<CurrentMessage>, bool), RequestError> {
-        let (mut messages, has_more) = match Threads::new(self.host.clone()).page(UserId::ASSISTANT, room, root, None, THREAD_REPLIES).await
-        {
-            Ok(page) => (current_messages(page.events.iter().chain(&page.marks).collect()), page.cursor.is_some()),
-            Err(error) if error.code == schema::ErrorCode::NotFound => (Vec::new(), false),
-            Err(error) => return Err(error),
-        };
+        let (mut messages, has_more) =
+            match Threads::new(self.host.clone()).page(UserId::ASSISTANT, (room, root), None, THREAD_REPLIES, true).await {
+                Ok((page, _)) => (current_messages(page.events.iter().chain(&page.marks).collect()), page.cursor.is_some()),
+                Err(error) if error.code == schema::ErrorCode::NotFound => (Vec::new(), false),
+                Err(error) => return Err(error),
+            };
         let indexed = messages.last().map_or(0, |message| message.seq);
         let recent = self.messages_since(room, indexed.max(head.saturating_sub(RECENT_EVENTS)) + 1, head).await?;
         messages.extend(recent.into_iter().filter(|message| message.thread.is_some_and(|thread| thread.root == root)));

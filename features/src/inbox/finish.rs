@@ -2,24 +2,23 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use schema::rest::{FinishedMessage, Participant, ReactionSummary};
+use schema::rest::{FinishedMessage, MessageReactions, Participant};
 use schema::{Event, EventBody, UserId};
 
 use crate::platform::current::message_of;
-
-/// The users listed per emoji.
-const REACTORS_MAX: usize = 20;
 
 /// Returns the undeleted messages in seq order. `annotations` must hold only the latest event of each `Event::annotation_key`.
 pub fn finish(
     messages: &[Event],
     annotations: &[Event],
-    viewer: Option<UserId>,
+    reactions: Vec<MessageReactions>,
     users: &HashMap<UserId, Participant>,
 ) -> Vec<FinishedMessage> {
     let mut finished: BTreeMap<u64, FinishedMessage> =
         messages.iter().filter_map(|event| Some((event.seq, as_posted(event, users)?))).collect();
-    let mut reaction_indices: HashMap<(u64, &str), usize> = HashMap::new();
+    for MessageReactions { seq, totals, .. } in reactions {
+        finished.entry(seq).and_modify(|message| message.reactions = totals);
+    }
     for event in annotations {
         let Some(message) = event.body.target().and_then(|target| finished.get_mut(&target)) else { continue };
         match &event.body {
@@ -30,18 +29,6 @@ pub fn finish(
             }
             EventBody::EditCustom { custom, .. } => message.custom = Some(custom.clone()),
             EventBody::Pin { on, .. } => message.pinned = *on,
-            EventBody::React { target, emoji, on: true } => {
-                let index = *reaction_indices.entry((*target, emoji.as_str())).or_insert(message.reactions.len());
-                if index == message.reactions.len() {
-                    message.reactions.push(ReactionSummary { emoji: emoji.clone(), count: 0, users: Vec::new(), own: false });
-                }
-                let reaction = &mut message.reactions[index];
-                reaction.count += 1;
-                reaction.own |= viewer == Some(event.user);
-                if reaction.users.len() < REACTORS_MAX {
-                    reaction.users.push(event.user);
-                }
-            }
             EventBody::Delete { target, .. } => drop(finished.remove(target)),
             _ => {}
         }
@@ -99,19 +86,8 @@ mod tests {
             event(8, 1, EventBody::Pin { target: 4, on: true }),
             event(9, 1, EventBody::Pin { target: 2, on: false }),
         ];
-        let finished = finish(&[post(2), post(3), post(4)], &annotations, None, &HashMap::new());
+        let finished = finish(&[post(2), post(3), post(4)], &annotations, Vec::new(), &HashMap::new());
         let summary: Vec<_> = finished.into_iter().map(|it| (it.seq, it.text, it.edited_at, it.custom, it.pinned)).collect();
         assert_eq!(summary, [(2, "edited".to_owned(), Some(50), Some(custom), false), (4, "posted".to_owned(), None, None, true)]);
-    }
-
-    #[test]
-    fn reactions_are_counted_beyond_the_listed_users() {
-        let react =
-            |author: u8, emoji: &str, on| event(u64::from(author) + 2, author, EventBody::React { target: 2, emoji: emoji.into(), on });
-        let mut annotations: Vec<Event> = (1..=30).map(|author| react(author, "👍", true)).collect();
-        annotations.extend([react(31, "👍", false), react(32, "🎉", true), react(33, "👀", false)]);
-        let finished = finish(&[post(2)], &annotations, Some(user(30)), &HashMap::new());
-        let summary: Vec<_> = finished[0].reactions.iter().map(|it| (it.emoji.as_str(), it.count, it.users.len(), it.own)).collect();
-        assert_eq!(summary, [("👍", 30, REACTORS_MAX, true), ("🎉", 1, 1, false)]);
     }
 }

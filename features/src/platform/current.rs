@@ -66,41 +66,48 @@ impl Access {
 
 /// The referenced messages that exist and that the user may read, in the given order.
 pub async fn visible(host: &Host, user: UserId, references: &[(RoomId, u64)]) -> Result<Vec<CurrentMessage>, RequestError> {
-    Ok(with_reactions(host, user, Access::Member, references).await?.into_iter().map(|(message, _)| message).collect())
+    Ok(with_reactions(host, user, Access::Member, references, false).await?.into_iter().map(|(message, _)| message).collect())
 }
 
 /// A message and the emoji of its reactions.
 type Reacted = (CurrentMessage, Vec<String>);
 
+/// Like [`visible`]. The lists of emoji are empty unless `reads_reactions` is set.
 pub(crate) async fn with_reactions(
     host: &Host,
     user: UserId,
     access: Access,
     references: &[(RoomId, u64)],
+    reads_reactions: bool,
 ) -> Result<Vec<Reacted>, RequestError> {
     let mut by_room: HashMap<RoomId, Vec<u64>> = HashMap::new();
     for (room, seq) in references {
         by_room.entry(*room).or_default().push(*seq);
     }
-    let reads: Vec<_> = by_room.iter().map(|(room, seqs)| visible_in(host, user, access, *room, seqs)).collect();
+    let reads: Vec<_> = by_room.iter().map(|(room, seqs)| visible_in(host, user, access, *room, seqs, reads_reactions)).collect();
     let messages = in_batches(ROOMS_AT_ONCE, reads).await?.into_iter().flatten();
     let mut found: HashMap<_, _> = messages.map(|reacted| ((reacted.0.room, reacted.0.seq), reacted)).collect();
     Ok(references.iter().filter_map(|reference| found.remove(reference)).collect())
 }
 
-async fn visible_in(host: &Host, user: UserId, access: Access, room: RoomId, seqs: &[u64]) -> Result<Vec<Reacted>, RequestError> {
+async fn visible_in(
+    host: &Host,
+    user: UserId,
+    access: Access,
+    room: RoomId,
+    seqs: &[u64],
+    reads_reactions: bool,
+) -> Result<Vec<Reacted>, RequestError> {
     let (events, marks) = super::host::empty_if_damaged(host.messages_at_unchecked(room, seqs).await)?;
+    let mut reactions = HashMap::new();
+    if reads_reactions {
+        reactions = super::host::empty_if_damaged(host.reaction_emoji_unchecked(room, &events).await)?;
+    }
     // After the read, so that nothing written since a removal is returned.
     if !access.allows(host, user, room).await? {
         return Ok(Vec::new());
     }
     let edits = edits(&marks);
-    let mut reactions: HashMap<u64, Vec<String>> = HashMap::new();
-    for mark in &marks {
-        if let EventBody::React { target, emoji, on: true } = &mark.body {
-            reactions.entry(*target).or_default().push(emoji.clone());
-        }
-    }
     let current =
         |event: &Event| Some((message_of(event, edits.get(&event.seq).copied())?, reactions.remove(&event.seq).unwrap_or_default()));
     Ok(events.iter().filter_map(current).collect())

@@ -154,7 +154,8 @@ impl<'a> Finder<'a> {
     /// The candidates that match now and that the user may see, with their scores.
     pub async fn verify(&self, extra: &Condition, candidates: &[Position]) -> Result<Vec<(CurrentMessage, f32)>, RequestError> {
         let references: Vec<(RoomId, u64)> = candidates.iter().map(|position| (RoomId(position.room), position.seq)).collect();
-        let messages = current::with_reactions(&self.search.0.host, self.user, Access::Browse, &references).await?;
+        let reads_reactions = self.lookups.iter().any(|(selection, _)| selection.query.has_reaction_filter());
+        let messages = current::with_reactions(&self.search.0.host, self.user, Access::Browse, &references, reads_reactions).await?;
         let mut scored = Vec::new();
         for (message, reactions) in messages {
             if message.text.len() > YIELD_BYTES {

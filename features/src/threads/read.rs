@@ -1,5 +1,6 @@
 //! Reads thread summaries, a thread's replies and a user's followed threads.
 
+use actors::history::{ReadPermit, SelectedMessages};
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::error::RequestError;
@@ -67,21 +68,28 @@ impl Threads {
         Ok(threads.iter().map(summary_of).collect())
     }
 
-    /// `cursor` is the number of the page's last reply, and `limit` at least 1.
-    pub async fn page(&self, user: UserId, room: RoomId, root: u64, cursor: Option<u64>, limit: u64) -> Result<ThreadPage, RequestError> {
-        let permitted = self.host.room_for(user, room).await?;
+    /// `cursor` is the number of the page's last reply, and `limit` at least 1. `totals` selects the form of reactions.
+    pub async fn page(
+        &self,
+        user: UserId,
+        (room, root): (RoomId, u64),
+        cursor: Option<u64>,
+        limit: u64,
+        totals: bool,
+    ) -> Result<(ThreadPage, ReadPermit), RequestError> {
+        self.host.room_for(user, room).await?;
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
         let last = cursor.map_or(thread.posted, |cursor| cursor.min(thread.posted));
         let mut seqs = self.reply_seqs(room, root, last, limit).await?;
         seqs.insert(0, root);
-        let (events, marks) = permitted.messages_at(&seqs).await?;
+        let SelectedMessages { events, marks, reactions, permit } = self.host.messages_for(user, room, &seqs, totals).await?;
         if events.is_empty() && thread.posted == 0 {
             return Err(ErrorCode::NotFound.into());
         }
         let following = rows::load(&self.host, rows::followers(room, root)).await?.following.contains(&user);
         let read_seq = read_seq(&self.host, user, room, root).await?;
         let cursor = (last > limit).then(|| (last - limit).to_string());
-        Ok(ThreadPage { summary: summary_of(&thread), following, read_seq, events, marks, cursor })
+        Ok((ThreadPage { summary: summary_of(&thread), following, read_seq, events, marks, reactions, cursor }, permit))
     }
 
     /// Starts at the entry `offset` of the user's list.

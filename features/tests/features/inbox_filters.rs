@@ -27,7 +27,7 @@ fn listed(node: &Process, labels: &str, hidden: bool, limit: usize) -> Vec<RoomI
             let (entries, next) = node.node.selected_inbox(user(1), query, &selection).await.unwrap();
             assert!(entries.len() == limit || (entries.len() < limit && next.is_none()), "only the last page may be short");
             for entry in &entries {
-                node.node.inbox_preview(entry).await.unwrap();
+                node.node.inbox_preview(user(1), entry).await.unwrap();
             }
             let page: Vec<RoomId> = entries.iter().map(|entry| entry.state.room).collect();
             stored_room_data(&node.host, &page).await.unwrap();

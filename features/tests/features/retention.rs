@@ -222,6 +222,6 @@ fn a_floor_keeps_the_reply_that_took_over_the_number_of_a_dropped_one() {
     node.runtime.spawn(feed::run(room.host().clone(), threads.clone(), feed::Limits::default()));
     room.start_retention();
     until("the reply's rows are purged", || !room.has_row(by_seq.clone()));
-    let page = room.run(threads.page(OWNER, room.id, root, None, 10)).unwrap();
+    let (page, _) = room.run(threads.page(OWNER, (room.id, root), None, 10, false)).unwrap();
     assert_eq!(page.events.iter().map(|event| event.seq).collect::<Vec<_>>(), [kept]);
 }

@@ -338,7 +338,7 @@ impl Core {
         let id = self.outbox.next_id();
         let PageRequest { room, before, after, limit } = request;
         self.pages.insert(id, (room, now_us, fill));
-        fx.send.push(ClientEvent::History(client::History { id, room, before, after, around: None, at: None, limit }));
+        fx.send.push(ClientEvent::History(client::History { id, room, before, after, around: None, at: None, limit, totals: false }));
         id
     }
 }

@@ -16,7 +16,7 @@ fn ready(head: u64) -> ServerEvent {
 fn page(id: u32, seqs: std::ops::RangeInclusive<u64>, head: u64) -> ServerEvent {
     let (from, to) = (*seqs.start(), *seqs.end());
     let events = seqs.map(|seq| event(seq, 2, seq as u8 + 100)).collect();
-    ServerEvent::History(History { id, room: room(), from, to, head, ordinal: head, events, marks: Vec::new() })
+    ServerEvent::History(History { id, room: room(), from, to, head, ordinal: head, events, marks: Vec::new(), reactions: Vec::new() })
 }
 
 /// Feeds one frame to the core. Returns the effects and a summary of the frames sent.

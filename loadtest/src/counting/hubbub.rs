@@ -72,6 +72,6 @@ pub(crate) fn write_react(out: &mut BytesMut, id: u32, room: RoomId, after: u64,
 
 /// Appends a request for the page that follows `after`, or for the last one.
 pub(crate) fn write_history(out: &mut BytesMut, id: u32, room: RoomId, after: Option<u64>, limit: u16) {
-    let request = History { id, room, before: None, after, around: None, at: None, limit: Some(limit) };
+    let request = History { id, room, before: None, after, around: None, at: None, limit: Some(limit), totals: false };
     frame::write_event(out, Format::Json, &ClientEvent::History(request));
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::ReactionSummary;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::{RoomId, UserId};
 use crate::server::RoomState;
@@ -110,16 +111,6 @@ response_bodies! {
         /// Whether the message is end-to-end encrypted. `text` is then a placeholder.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         encrypted: bool,
-    }
-    /// The reactions to a message with one emoji.
-    ReactionSummary {
-        emoji: String,
-        count: u32,
-        /// The first 20 users who reacted.
-        users: Vec<UserId>,
-        /// Whether the caller is among those who reacted.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        own: bool,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::Profile;
+use super::{MessageReactions, Profile};
 use crate::content::{Attachment, Thread};
 use crate::{Event, RoomId, RoomKind, RoomSettings, UserId};
 
@@ -98,6 +98,9 @@ response_bodies! {
         /// The root, then this page's replies, oldest first. Deleted messages are omitted.
         events: Vec<Event>,
         marks: Vec<Event>,
+        /// With `totals`, the reactions of these messages, which `marks` then omits.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        reactions: Vec<MessageReactions>,
         /// Leads to older replies.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cursor: Option<String>,

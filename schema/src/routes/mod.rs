@@ -97,6 +97,7 @@ const SEARCH: Parameter = optional(
     "string",
     "Any part of a username or display name. Case and accents are ignored. One Latin letter may match only the start of a word.",
 );
+const TOTALS: Parameter = optional("totals", "boolean", "Return reactions as totals in `reactions`, instead of as events in `marks`.");
 const LIMIT: Parameter = optional("limit", "integer", "Page size: 50 by default, at most 200.");
 
 /// One operation of the REST API.

@@ -1,6 +1,6 @@
 //! Routes for search, threads and saved messages.
 
-use super::{Access, Action, CURSOR, LIMIT, Rate, Route, operation, optional, required};
+use super::{Access, Action, CURSOR, LIMIT, Rate, Route, TOTALS, operation, optional, required};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -37,7 +37,7 @@ macro_rules! with_search_routes {
             .response::<ThreadSummaries>().errors(&[NotFound]);
         get "/v1/rooms/{room}/threads/{seq}" => search::threads::page,
             operation("thread", "threads", Rate::Read, Access::Delegated(Action::Read), "Read a thread")
-            .query(&[CURSOR, LIMIT]).response::<ThreadPage>().errors(&[NotFound])
+            .query(&[CURSOR, LIMIT, TOTALS]).response::<ThreadPage>().errors(&[NotFound])
             .description("The first page has the newest replies. To reply, post a message with `thread`.");
         put "/v1/rooms/{room}/threads/{seq}/follow" => search::threads::follow,
             operation("followThread", "threads", Rate::Event, Access::Room(Action::Read), "Follow a thread")

@@ -1,7 +1,7 @@
 //! The core routes. To add a route, add an entry here, its handler in `server/http` and any new body type in `rest`, then
 //! run `cargo xtask gen`.
 
-use super::{Access, Action, CURSOR, LIMIT, Rate, Route, SEARCH, operation, optional, required};
+use super::{Access, Action, CURSOR, LIMIT, Rate, Route, SEARCH, TOTALS, operation, optional, required};
 use crate::ErrorCode::*;
 use crate::rest::*;
 use crate::server::StateHash;
@@ -227,6 +227,7 @@ macro_rules! with_routes {
                     `limit` then counts messages. A page also holds up to `limit` other events, such as joins, and omits further ones."),
                 optional("level", "integer", "Your protocol level, 1 by default. Newer event kinds are returned as `erased`."),
                 LIMIT,
+                TOTALS,
             ])
             .response::<Page>().errors(&[NotFound])
             .description("Pass at most one of `before`, `after`, `around` and `at`; the default is the newest page. \
@@ -242,6 +243,14 @@ macro_rules! with_routes {
             operation("deleteMessage", "messages", Rate::Event, Access::Delegated(Action::DeleteMessage { own: true }), "Delete a message")
             .ordered().query(&[optional("reason", "string", "The moderator's reason. It is ignored for other users.")]).errors(&[TooLong])
             .description("Authors can delete their own messages; moderators can delete any. A direct room has no moderator.");
+        get "/v1/rooms/{room}/reactions" => reactions::totals,
+            operation("reactionTotals", "messages", Rate::Read, Access::Delegated(Action::Read), "Get the reaction totals of messages")
+            .query(&[required("seqs", "string", "The seqs of up to 200 messages, separated by commas.")])
+            .response::<RoomReactions>().errors(&[NotFound]);
+        get "/v1/rooms/{room}/messages/{seq}/reactions" => reactions::list,
+            operation("listReactions", "messages", Rate::Read, Access::Delegated(Action::Read), "List the reactions to a message")
+            .query(&[optional("emoji", "string", "List only the reactions with this emoji."), CURSOR, LIMIT])
+            .response::<ReactionPage>().errors(&[NotFound]);
         put "/v1/rooms/{room}/messages/{seq}/reactions/{emoji}" => reactions::react,
             operation("react", "messages", Rate::Event, Access::Delegated(Action::React), "Add a reaction")
             .ordered().errors(&[TooLong]);
@@ -256,7 +265,7 @@ macro_rules! with_routes {
             .ordered();
         get "/v1/rooms/{room}/pins" => history::pins,
             operation("pins", "messages", Rate::Read, Access::Room(Action::Read), "List pinned messages")
-            .query(&[CURSOR, LIMIT]).response::<Pins>().errors(&[NotFound])
+            .query(&[CURSOR, LIMIT, TOTALS]).response::<Pins>().errors(&[NotFound])
             .description("Oldest first. Apply `events`, then `marks`. The events are not contiguous, so they do not advance your seq.");
         get "/v1/rooms/{room}/state_hash" => history::state_hash,
             operation("stateHash", "messages", Rate::Read, Access::Room(Action::Read), "Get the state hash of an event range")

@@ -3,23 +3,21 @@
 use super::Format;
 
 /// Returns the prefix and suffix that turn an encoded `rest::Page`, without its first byte, into a `history` event with this ID.
-pub fn page_envelope(format: Format, id: u32) -> (Vec<u8>, &'static [u8]) {
+pub fn page_envelope(format: Format, id: u32, first_byte: u8) -> (Vec<u8>, &'static [u8]) {
     match format {
         // The prefix opens the object, so it replaces the page's `{`.
         Format::Json => (format!("{{\"history\":{{\"id\":{id},").into_bytes(), b"}"),
         Format::MessagePack => {
             let mut prefix = vec![0x81];
             push_short_string(&mut prefix, "history");
-            // The response has the page's seven fields and the ID.
-            prefix.push(0x80 | (PAGE_FIELDS + 1));
+            // The page's first byte holds the number of its fields, which is below 15. The response also has the ID.
+            prefix.push(first_byte + 1);
             push_short_string(&mut prefix, "id");
             prefix.extend_from_slice(&super::to_msgpack(&id));
             (prefix, b"")
         }
     }
 }
-
-const PAGE_FIELDS: u8 = 7;
 
 fn push_short_string(out: &mut Vec<u8>, text: &str) {
     out.push(0xa0 | text.len() as u8);
@@ -41,10 +39,21 @@ mod tests {
         for events in [vec![], vec![event.clone()], vec![event; 40]] {
             for id in [0, 1, 127, 128, 70_000, u32::MAX] {
                 let (from, to, head, ordinal, marks) = (2, 2 + events.len() as u64, 90_000, 5, events.clone());
-                let page = rest::Page { room, from, to, head, ordinal, events: events.clone(), marks: marks.clone() };
-                let response = ServerEvent::History(History { id, room, from, to, head, ordinal, events: events.clone(), marks });
+                let reactions = vec![rest::MessageReactions { seq: 2, as_of: head, totals: Vec::new(), omitted: None }; events.len()];
+                let page = rest::Page {
+                    room,
+                    from,
+                    to,
+                    head,
+                    ordinal,
+                    events: events.clone(),
+                    marks: marks.clone(),
+                    reactions: reactions.clone(),
+                };
+                let response =
+                    ServerEvent::History(History { id, room, from, to, head, ordinal, events: events.clone(), marks, reactions });
                 for format in [Format::Json, Format::MessagePack] {
-                    let (before, after) = page_envelope(format, id);
+                    let (before, after) = page_envelope(format, id, format.encode(&page)[0]);
                     let spliced = [&before, &format.encode(&page)[1..], after].concat();
                     assert_eq!(spliced, format.encode(&response), "{format:?}, id {id}");
                 }

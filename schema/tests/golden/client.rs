@@ -49,9 +49,9 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
         Presence "presence" => ClientEvent::Presence(Presence { id, status: Status::Busy }),
         Presence "presence_invisible" => ClientEvent::Presence(Presence { id, status: Status::Invisible }),
         Watch "watch" => ClientEvent::Watch(Watch { id, users: vec![ann(), bob()] }),
-        History "history" => ClientEvent::History(History { id, room, before: None, after: None, around: None, at: None, limit: None }),
+        History "history" => ClientEvent::History(History { id, room, before: None, after: None, around: None, at: None, limit: None, totals: false }),
         History "history_all_fields" => ClientEvent::History(History {
-            id, room, before: Some(1), after: Some(2), around: Some(3), at: Some(AT), limit: Some(50),
+            id, room, before: Some(1), after: Some(2), around: Some(3), at: Some(AT), limit: Some(50), totals: false,
         }),
         StateHash "state_hash" => ClientEvent::StateHash(StateHash { id, room, from: 1, to: 41 }),
         Signal "signal" => ClientEvent::Signal(Signal { room, kind: "cursor".into(), data: "{\"x\":1}".into() }),
@@ -67,8 +67,8 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
         Heartbeat "heartbeat" => ClientEvent::Heartbeat {},
         Show "show" => ClientEvent::Show(Show { rooms: vec![room, workspace()] }),
         Show "show_nothing" => ClientEvent::Show(Show { rooms: vec![] }),
-        Messages "messages" => ClientEvent::Messages(Messages { id, room, before: None, limit: None }),
-        Messages "messages_before" => ClientEvent::Messages(Messages { id, room, before: Some(41), limit: Some(50) }),
+        Messages "messages" => ClientEvent::Messages(Messages { id, room, before: None, limit: None, totals: false }),
+        Messages "messages_before" => ClientEvent::Messages(Messages { id, room, before: Some(41), limit: Some(50), totals: false }),
     })
 }
 

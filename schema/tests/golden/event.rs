@@ -97,8 +97,16 @@ fn blocks_match_the_golden_files() {
 fn older_clients_get_a_placeholder_with_the_same_seq_and_state_hash() {
     use schema::wire::Format;
     for (name, body) in bodies() {
-        let page =
-            |body| schema::rest::Page { room: room(), from: 7, to: 7, head: 7, ordinal: 4, events: vec![event(7, 4, body)], marks: vec![] };
+        let page = |body| schema::rest::Page {
+            room: room(),
+            from: 7,
+            to: 7,
+            head: 7,
+            ordinal: 4,
+            events: vec![event(7, 4, body)],
+            marks: vec![],
+            reactions: Vec::new(),
+        };
         let hash = |page: &schema::rest::Page| schema::fold::RoomFold::of(room(), &page.events).hash();
         for level in 1..=schema::limits::LEVEL {
             let (original, expected) =

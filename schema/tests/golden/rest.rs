@@ -105,8 +105,8 @@ fn room_response_bodies_match_the_golden_files() {
     check("channel_entry", &entry);
     let events = vec![event(3, 1, EventBody::Erased)];
     let marks = vec![event(5, 1, EventBody::Pin { target: 3, on: true })];
-    check("pins", &Pins { events: events.clone(), marks: marks.clone(), cursor: Some("c".into()) });
-    check("page", &Page { room: room(), from: 3, to: 3, head: 41, ordinal: 30, events, marks });
+    check("pins", &Pins { events: events.clone(), marks: marks.clone(), cursor: Some("c".into()), reactions: Vec::new() });
+    check("page", &Page { room: room(), from: 3, to: 3, head: 41, ordinal: 30, events, marks, reactions: Vec::new() });
     check("landed", &Committed { room: room(), cmid: cmid(), seq: 42, ordinal: 31, at: AT });
     let entry = ReceiptEntry { user: bob(), seq: 40, delivered: 41 };
     check("receipts", &Receipts { receipts: vec![entry.clone()], cursor: None });

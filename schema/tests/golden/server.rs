@@ -106,9 +106,9 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Draft "draft" => ServerEvent::Draft(Draft { room, text: TEXT.into() }),
         Notify "notify" => ServerEvent::Notify(Notify { room, seq: 42, user: bob() }),
         History "history" => ServerEvent::History(History {
-            id, room, from: 7, to: 8, head: 41, ordinal: 30, events: vec![message(7), message(8)], marks: vec![edit.clone()],
+            id, room, from: 7, to: 8, head: 41, ordinal: 30, events: vec![message(7), message(8)], marks: vec![edit.clone()], reactions: Vec::new(),
         }),
-        History "history_empty" => ServerEvent::History(History { id, room, from: 0, to: 0, head: 0, ordinal: 0, events: vec![], marks: vec![] }),
+        History "history_empty" => ServerEvent::History(History { id, room, from: 0, to: 0, head: 0, ordinal: 0, events: vec![], marks: vec![], reactions: Vec::new() }),
         StateHash "state_hash" => ServerEvent::StateHash(StateHash { id, room, from: 1, to: 41, hash: "ab".repeat(32) }),
         Signal "signal" => ServerEvent::Signal(Signal { room, user: bob(), kind: "cursor".into(), data: "{\"x\":1}".into() }),
         Draining "draining" => ServerEvent::Draining {},
@@ -132,7 +132,7 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Authors "authors" => ServerEvent::Authors(Authors { room, authors: authors() }),
         Viewers "viewers" => ServerEvent::Viewers(Viewers { room, count: 15_000 }),
         Messages "messages" => ServerEvent::Messages(MessagePage {
-            id, room, from: 7, to: 8, head: 41, events: vec![message(7), message(8)], marks: vec![edit], authors: authors(),
+            id, room, from: 7, to: 8, head: 41, events: vec![message(7), message(8)], marks: vec![edit], authors: authors(), reactions: Vec::new(),
         }),
         ReadCounts "read_counts" => ServerEvent::ReadCounts(ReadCounts {
             room, counts: vec![ReadCount { seq: 7, read: 120, delivered: 300 }],

@@ -154,7 +154,7 @@ fn history() -> BoxedStrategy<ClientEvent> {
     let position = || option::of(number());
     (small(), room(), position(), position(), position(), position(), option::of(any::<u16>()))
         .prop_map(|(id, room, before, after, around, at, limit)| {
-            ClientEvent::History(client::History { id, room, before, after, around, at, limit })
+            ClientEvent::History(client::History { id, room, before, after, around, at, limit, totals: false })
         })
         .boxed()
 }
@@ -167,7 +167,7 @@ fn viewer_request() -> BoxedStrategy<ClientEvent> {
         (small(), text(), option::of(room())).prop_map(|(id, token, room)| ClientEvent::Renew(client::Renew { id, token, room })),
         vec(room(), 0..40).prop_map(|rooms| ClientEvent::Show(client::Show { rooms })),
         (small(), room(), option::of(number()), option::of(any::<u16>()))
-            .prop_map(|(id, room, before, limit)| ClientEvent::Messages(client::Messages { id, room, before, limit })),
+            .prop_map(|(id, room, before, limit)| ClientEvent::Messages(client::Messages { id, room, before, limit, totals: false })),
     ]
     .boxed()
 }
@@ -247,7 +247,7 @@ fn ready() -> BoxedStrategy<ServerEvent> {
 fn page() -> BoxedStrategy<ServerEvent> {
     (small(), room(), [number(), number(), number(), number()], vec(event(), 0..6), vec(event(), 0..6))
         .prop_map(|(id, room, [from, to, head, ordinal], events, marks)| {
-            ServerEvent::History(server::History { id, room, from, to, head, ordinal, events, marks })
+            ServerEvent::History(server::History { id, room, from, to, head, ordinal, events, marks, reactions: Vec::new() })
         })
         .boxed()
 }
@@ -334,7 +334,7 @@ fn audience_event() -> BoxedStrategy<ServerEvent> {
     prop_oneof![
         subscribed(),
         page.prop_map(|(id, room, [from, to, head], events, marks, authors)| {
-            ServerEvent::Messages(viewer::MessagePage { id, room, from, to, head, events, marks, authors })
+            ServerEvent::Messages(viewer::MessagePage { id, room, from, to, head, events, marks, authors, reactions: Vec::new() })
         }),
         (room(), reason).prop_map(|(room, reason)| ServerEvent::Unsubscribed(viewer::Unsubscribed { room, reason })),
         (small(), option::of(room()))

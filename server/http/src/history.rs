@@ -1,10 +1,11 @@
 //! Reads a room's history pages, pinned messages and state hash.
 
 use actors::PageQuery;
+use actors::history::ReadPermit;
 use axum::Json;
 use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
-use axum::response::IntoResponse;
+use axum::response::{IntoResponse, Response};
 use schema::RoomId;
 use schema::rest::Pins;
 use schema::wire::Format;
@@ -23,6 +24,7 @@ pub struct HistoryQuery {
     at: Option<u64>,
     limit: Option<u16>,
     compact: bool,
+    totals: bool,
     level: u16,
 }
 
@@ -32,11 +34,14 @@ pub async fn page(
     Params(room): Params<RoomId>,
     QueryParams(params): QueryParams<HistoryQuery>,
 ) -> Result<impl IntoResponse, Problem> {
-    let HistoryQuery { before, after, around, at, limit, compact, level } = params;
+    let HistoryQuery { before, after, around, at, limit, compact, totals, level } = params;
     let node = &http.0.node;
-    let query = PageQuery { room, before, after, around, at, limit };
+    let query = PageQuery { room, before, after, around, at, limit, totals };
     let bytes = match compact {
-        true => Format::Json.encode(&node.compact_page(who.user, query).await?),
+        true => {
+            let (page, permit) = node.compact_page(who.user, query).await?;
+            permit.attach(Format::Json.encode(&page))
+        }
         false => node.page(who.user, query, Format::Json).await?.bytes,
     };
     Ok(([(CONTENT_TYPE, "application/json")], schema::placeholder::page_for_level(&bytes, Format::Json, level)))
@@ -47,6 +52,7 @@ pub async fn page(
 pub struct PinsQuery {
     cursor: String,
     limit: Option<usize>,
+    totals: bool,
     level: u16,
 }
 
@@ -56,15 +62,20 @@ pub async fn pins(
     Caller(who): Caller,
     Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PinsQuery>,
-) -> Result<Json<Pins>, Problem> {
+) -> Result<Response, Problem> {
     let level = query.level.max(1);
     let list = List { cursor: query.cursor, limit: query.limit };
     let limit = list.limit()?;
     let after = list.after()?.map_or(0, |last| last.as_u64_pair().1);
-    let pinned = http.0.node.pins(who.user, room, after, limit).await?;
+    let pinned = http.0.node.pins(who.user, room, after, limit, query.totals).await?;
     let cursor = pinned.next.and_then(|seq| cursor(Some(Uuid::from_u64_pair(0, seq)), limit, limit));
     let annotations = pinned.annotations.into_iter().filter(|annotation| annotation.body.protocol_level() <= level).collect();
-    Ok(Json(Pins { events: pinned.events, marks: annotations, cursor }))
+    Ok(permitted_json(&Pins { events: pinned.events, marks: annotations, reactions: pinned.reactions, cursor }, pinned.permit))
+}
+
+/// A JSON response that holds its read's memory permit until it is sent.
+pub fn permitted_json(body: &impl Serialize, permit: ReadPermit) -> Response {
+    ([(CONTENT_TYPE, "application/json")], permit.attach(Format::Json.encode(body))).into_response()
 }
 
 #[derive(Deserialize)]

@@ -61,7 +61,7 @@ pub async fn list(
 async fn describe(http: &Http, api: &ServerApi, entries: Vec<InboxEntry>, user: UserId, viewer: Viewer) -> Result<Vec<InboxRoom>, Problem> {
     let mut previews = Vec::new();
     for batch in entries.chunks(CONCURRENT_PREVIEWS) {
-        let reads: Vec<_> = batch.iter().map(|entry| http.0.node.inbox_preview(entry)).collect();
+        let reads: Vec<_> = batch.iter().map(|entry| http.0.node.inbox_preview(user, entry)).collect();
         previews.extend(try_join_all(reads).await?);
     }
     let mut users = BTreeSet::new();
@@ -75,7 +75,7 @@ async fn describe(http: &Http, api: &ServerApi, entries: Vec<InboxEntry>, user: 
         state: entry.state,
         external_id: data.external_id,
         custom: data.custom,
-        last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
+        last_message: finish(&last.messages, &last.annotations, last.reactions, &users).pop(),
         participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
         labels: data.labels,
     });
@@ -181,10 +181,11 @@ async fn read_transcript(
         (Some(_), Some(_)) => return Err(Problem::new(ErrorCode::BadRequest, "pass at most one of `before` and `after`")),
     };
     let limit = page_limit(params.limit)?;
-    let AnnotatedMessages { messages, annotations, head, before, after } = http.0.node.transcript(member, room, start, limit).await?;
+    let AnnotatedMessages { messages, annotations, reactions, head, before, after } =
+        http.0.node.transcript(member, room, start, limit).await?;
     let authors = messages.iter().map(|message| message.user).collect();
     let users = participants_for(&api.host, viewer, authors, &api.issuer).await?;
-    Ok(Transcript { messages: finish(&messages, &annotations, member, &users), head, before, after })
+    Ok(Transcript { messages: finish(&messages, &annotations, reactions, &users), head, before, after })
 }
 
 fn viewer_of(user: UserId, acting: Option<Extension<Acting>>) -> Viewer {

@@ -1,7 +1,9 @@
 //! Reads and redacts the events of rooms.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
+use actors::history::SelectedMessages;
 use schema::client::RequestHeader;
 use schema::fate::Removal;
 use schema::future::boxed;
@@ -49,9 +51,35 @@ impl Host {
         self.node.reader().page_after(room, from - 1, to + 1 - from).await
     }
 
-    /// The undeleted messages among `seqs`, and their latest edits, reactions and pins. Other seqs are skipped.
+    /// The undeleted messages among `seqs`, and their latest edits and pins. Other seqs are skipped.
     pub async fn messages_at_unchecked(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
+        boxed(async move { self.node.reader().without_reactions().messages_at(room, seqs).await }).await
+    }
+
+    /// Like [`Self::messages_at_unchecked`], with an event for each reaction.
+    pub(crate) async fn reacted_messages_unchecked(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
         boxed(async move { self.node.reader().messages_at(room, seqs).await }).await
+    }
+
+    /// The messages among `seqs` as the user may read them. With `totals`, reactions are counted instead of listed.
+    pub(crate) async fn messages_for(
+        &self,
+        user: UserId,
+        room: RoomId,
+        seqs: &[u64],
+        totals: bool,
+    ) -> Result<SelectedMessages, RequestError> {
+        boxed(async move { self.node.messages_at(user, room, seqs, totals).await }).await
+    }
+
+    /// The emoji of the reactions to each of these messages.
+    pub(crate) async fn reaction_emoji_unchecked(
+        &self,
+        room: RoomId,
+        messages: &[Event],
+    ) -> Result<HashMap<u64, Vec<String>>, store::Error> {
+        let seqs = messages.iter().map(|message| message.seq).collect();
+        self.node.reader().reaction_emoji(room, &seqs).await
     }
 
     pub(crate) async fn pinned_seqs_unchecked(&self, room: RoomId, limit: usize) -> Result<Vec<u64>, store::Error> {

@@ -32,7 +32,7 @@ impl PermittedRoom<'_> {
         Ok(self.host.room(self.room).await?.ok_or(ErrorCode::NotFound)?)
     }
 
-    /// The undeleted messages among `seqs`, and their latest edits, reactions and pins.
+    /// The undeleted messages among `seqs`, and their latest edits and pins.
     pub async fn messages_at(&self, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
         self.host.messages_at_unchecked(self.room, seqs).await
     }

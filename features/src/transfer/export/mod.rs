@@ -131,8 +131,8 @@ impl Archive<'_> {
             Err(store::Error::Corrupt(_)) => {
                 self.damaged.insert(room);
                 let seqs: Vec<u64> = (from..=to).collect();
-                let (events, marks) = empty_if_damaged(self.cx.host.messages_at_unchecked(room, &seqs).await)?;
-                Ok(Page { room, from, to, head: to, ordinal: 0, events, marks })
+                let (events, marks) = empty_if_damaged(self.cx.host.reacted_messages_unchecked(room, &seqs).await)?;
+                Ok(Page { room, from, to, head: to, ordinal: 0, events, marks, reactions: Vec::new() })
             }
             page => page?.filter(|page| page.to >= from).context("history is missing"),
         }

@@ -340,7 +340,7 @@ impl Core {
         };
         let limit = if timing.is_some() { Some(50) } else { Some(self.page_max) };
         let id = self.register_query(query);
-        fx.send.push(ClientEvent::History(client::History { id, room, before: None, after, around: None, at: None, limit }));
+        fx.send.push(ClientEvent::History(client::History { id, room, before: None, after, around: None, at: None, limit, totals: false }));
     }
 
     fn register_query(&mut self, query: Query) -> u32 {

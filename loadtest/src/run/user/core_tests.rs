@@ -297,8 +297,17 @@ fn skipped_event_is_lost_even_if_a_page_contains_it() {
     let sent = fixture.receive(ServerEvent::Event(messages[2].clone()));
     let ClientEvent::History(request) = &sent[0] else { panic!("{sent:?}") };
     assert_eq!(request.after, Some(2));
-    let page =
-        History { id: request.id, room: room(), from: 3, to: 4, head: 4, ordinal: 3, events: messages[1..].to_vec(), marks: Vec::new() };
+    let page = History {
+        id: request.id,
+        room: room(),
+        from: 3,
+        to: 4,
+        head: 4,
+        ordinal: 3,
+        events: messages[1..].to_vec(),
+        marks: Vec::new(),
+        reactions: Vec::new(),
+    };
     fixture.receive(ServerEvent::History(page));
     assert!(fixture.core.is_settled(&[4]));
     fixture.core.end(&mut fixture.accounting, &mut Effects::default());
@@ -317,7 +326,17 @@ fn gap_is_filled_by_pages_and_the_last_completes_the_resume() {
     assert_eq!((request.after, fixture.done(ActionKind::Resume)), (Some(1), 0));
     let page = |id, events: &[Event]| {
         let (from, to) = (events[0].seq, events[events.len() - 1].seq);
-        ServerEvent::History(History { id, room: room(), from, to, head: 4, ordinal: 3, events: events.to_vec(), marks: Vec::new() })
+        ServerEvent::History(History {
+            id,
+            room: room(),
+            from,
+            to,
+            head: 4,
+            ordinal: 3,
+            events: events.to_vec(),
+            marks: Vec::new(),
+            reactions: Vec::new(),
+        })
     };
     let more = fixture.receive(page(request.id, &messages[..2]));
     let ClientEvent::History(request) = &more[0] else { panic!("{more:?}") };

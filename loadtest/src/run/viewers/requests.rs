@@ -78,7 +78,7 @@ pub fn receipts(out: &mut BytesMut, room: RoomId, seq: u64, ordinal: u64) {
 }
 
 pub fn messages(out: &mut BytesMut, room: RoomId, before: u64) {
-    write(out, ClientEvent::Messages(Messages { id: HISTORY_ID, room, before: Some(before), limit: None }));
+    write(out, ClientEvent::Messages(Messages { id: HISTORY_ID, room, before: Some(before), limit: None, totals: false }));
 }
 
 pub fn ping(out: &mut BytesMut) {

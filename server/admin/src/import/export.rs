@@ -91,6 +91,7 @@ mod tests {
                 event(4, ada, EventBody::Erased),
             ],
             marks: vec![event(8, ada, edit(1, "third <@"))],
+            reactions: Vec::new(),
         };
         assert_eq!(referenced_users(&page), BTreeSet::from([UserId::default(), ada, bob]));
         let names = HashMap::from([(ada, "Ada".to_owned()), (bob, "bob".to_owned())]);

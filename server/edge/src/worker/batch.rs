@@ -152,7 +152,7 @@ impl FrameBatch {
 
 /// Builds the response to request `id`. Only the envelope is encoded per request; the cached page is copied.
 pub(super) fn page_frame(id: u32, page: &EncodedPage, level: u8) -> Bytes {
-    let (before, after) = page_envelope(page.format, id);
+    let (before, after) = page_envelope(page.format, id, page.bytes[0]);
     let shared = &page_for_level(&page.bytes, page.format, level.into())[1..];
     let payload_bytes = before.len() + shared.len() + after.len();
     let mut out = Vec::with_capacity(frame_bytes(payload_bytes));

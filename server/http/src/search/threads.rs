@@ -2,13 +2,15 @@
 
 use axum::Json;
 use axum::http::StatusCode;
+use axum::response::Response;
 use features::threads::Threads;
-use schema::rest::{FollowedThreads, ReadThread, ThreadPage, ThreadReceipts, ThreadSummaries};
+use schema::rest::{FollowedThreads, ReadThread, ThreadReceipts, ThreadSummaries};
 use schema::{RoomId, UserId};
 use serde::Deserialize;
 
 use super::numeric_cursor;
 use crate::Problem;
+use crate::history::permitted_json;
 use crate::request::{Body, Caller, List, Params, QueryParams, cursor_after, page_limit};
 use crate::service::Service;
 
@@ -28,13 +30,23 @@ pub async fn summaries(
     Ok(Json(ThreadSummaries { threads: threads.summaries(who.user, room, roots.from, roots.to).await? }))
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct RepliesQuery {
+    cursor: String,
+    limit: Option<usize>,
+    totals: bool,
+}
+
 pub async fn page(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
     Params((room, root)): Params<(RoomId, u64)>,
-    QueryParams(list): QueryParams<List>,
-) -> Result<Json<ThreadPage>, Problem> {
-    Ok(Json(threads.page(who.user, room, root, numeric_cursor(&list.cursor)?, list.limit()? as u64).await?))
+    QueryParams(query): QueryParams<RepliesQuery>,
+) -> Result<Response, Problem> {
+    let limit = page_limit(query.limit)? as u64;
+    let (page, permit) = threads.page(who.user, (room, root), numeric_cursor(&query.cursor)?, limit, query.totals).await?;
+    Ok(permitted_json(&page, permit))
 }
 
 pub async fn follow(
