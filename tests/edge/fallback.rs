@@ -239,13 +239,13 @@ fn streams_count_against_the_limits_of_addresses_and_of_the_node() {
     assert_eq!([open_status(&edge), websocket_status(&edge)], [429, 429]);
 
     let (edge, _) = start(Limits { http_connections_max: 16, ..Limits::default() });
-    let _streams: Vec<Stream> = (0..8).map(|_| Stream::open(edge.address, false)).collect();
+    let _streams: Vec<Stream> = (0..6).map(|_| Stream::open(edge.address, false)).collect();
     assert_eq!([open_status(&edge), websocket_status(&edge)], [503, 101]);
 
     let (edge, _) = start(Limits::default());
-    edge.listener.set_capacity(ConnectionBudget { connections_max: 100, sockets_max: 3 }, || false);
+    edge.listener.set_capacity(ConnectionBudget { connections_max: 100, sockets_max: 4 }, || false);
     let _stream = Stream::open(edge.address, false);
-    assert_eq!([open_status(&edge), websocket_status(&edge)], [503, 503], "a stream uses three files");
+    assert_eq!([open_status(&edge), websocket_status(&edge)], [503, 503], "a stream uses four files");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Fan-out to connections: room subscriptions, presence and ephemeral events.
 
 mod last_seen;
+mod member_run;
 mod memberships;
 mod notices;
 pub mod presence;

@@ -17,6 +17,7 @@ use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, IntegrationId, RoomId, ServerEvent, UserId};
 use tokio::sync::mpsc;
 
+pub use super::member_run::MemberRun;
 pub use super::routed_receipts::RoutedReceipts;
 use crate::history::EncodedPage;
 use crate::telemetry::trace::WriteTrace;
@@ -141,6 +142,11 @@ pub enum WorkerCommand {
         events: Vec<EncodedEvent>,
         removed: Option<UserId>,
     },
+    /// Takes the place of the batches of a bulk membership change. A removed member must not receive anything after their removal.
+    MemberRun {
+        room: RoomId,
+        run: Arc<MemberRun>,
+    },
     /// Follows a batch that contains traced messages. The worker reports when it has written the batch.
     Traced {
         room: RoomId,
@@ -237,6 +243,7 @@ impl WorkerCommand {
                 ENTRY + events.iter().map(|event| event.events().len().max(1) * 256).sum::<usize>()
             }
             Self::Send { .. } | Self::Page { .. } | Self::Ephemeral { .. } | Self::Receipts(_) => ENTRY + 256,
+            Self::MemberRun { run, .. } => ENTRY + run.all_frames().len() * 256,
             _ => ENTRY,
         }
     }

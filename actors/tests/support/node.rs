@@ -59,6 +59,7 @@ impl FakeWorker {
                 WorkerCommand::Batch { room, removed: Some(removed), .. } if !self.ignores_removals.load(Ordering::Relaxed) => {
                     subscriptions.retain(|(_, other), user| (other, user as &UserId) != (room, removed))
                 }
+                WorkerCommand::MemberRun { room, run } => subscriptions.retain(|(_, other), user| other != room || !run.removes(*user)),
                 _ => {}
             }
             if let WorkerCommand::Ephemeral { event, .. } = command

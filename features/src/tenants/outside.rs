@@ -48,12 +48,18 @@ impl Tenants {
         Ok(self.is_staff(workspace, staff).await? && self.is_outside(workspace, user).await?)
     }
 
-    /// The outside users among the tenant's first `limit` users, and whether it may have further users.
-    pub async fn first_outside_users(&self, workspace: RoomId, limit: usize) -> Result<(Vec<UserId>, bool), RequestError> {
-        let range = Range::all(entry(workspace, UserId::default()).key(), limit);
-        let entries = self.host.records().list::<TenantEntry>(range).await?;
-        let has_more = entries.len() == limit;
-        Ok((outside_users(entries.into_iter().map(|(row, _)| row)), has_more))
+    /// The outside users among the tenant's next `limit` users, and the `after` of the following page, if there may be one.
+    pub async fn outside_users(
+        &self,
+        workspace: RoomId,
+        after: Option<UserId>,
+        limit: usize,
+    ) -> Result<(Vec<UserId>, Option<UserId>), RequestError> {
+        let last = entry(workspace, after.unwrap_or_default()).key();
+        let from = [&last.sort[..], &[0]].concat();
+        let entries = self.host.records().list::<TenantEntry>(Range::all(last, limit).from(from)).await?;
+        let next = entries.last().filter(|_| entries.len() == limit).map(|(row, _)| UserId(row.id));
+        Ok((outside_users(entries.into_iter().map(|(row, _)| row)), next))
     }
 
     /// Those of `users` who are outside users of the workspace.

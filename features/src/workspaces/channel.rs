@@ -14,6 +14,8 @@ use crate::Host;
 
 /// Members that are looked up and removed together.
 const PAGE: usize = 64;
+/// Fewer users are looked up without first reading the channel's size.
+const BULK_USERS_MIN: usize = 8;
 
 /// Starts the request id of a change of settings that the system user makes for the server API.
 const DELIBERATE: &[u8; 6] = b"server";
@@ -80,8 +82,12 @@ impl Reconciler<'_> {
         if check.all_members && self.host.is_deleted(self.workspace).await? {
             self.submit(RoomCommand::DeleteRoom).await?;
         }
-        let mut removed = if check.all_members { self.check_all_members().await? } else { 0 };
-        for users in check.users.chunks(PAGE) {
+        // After a bulk removal from the workspace, looking for each user in each channel would cost their product.
+        let has_fewer_members = check.users.len() >= BULK_USERS_MIN
+            && self.host.room(self.channel).await?.is_some_and(|view| (view.members as usize) < check.users.len());
+        let mut removed = if check.all_members || has_fewer_members { self.check_all_members().await? } else { 0 };
+        let named: &[UserId] = if has_fewer_members { &[] } else { &check.users };
+        for users in named.chunks(PAGE) {
             let members = self.filter(users, self.channel, true).await?;
             removed += self.remove(&self.outsiders(&members).await?).await?;
         }

@@ -125,8 +125,8 @@ async fn a_new_customer_costs_the_same_after_100_000_others() {
     assert_eq!((early.writes, early.deliveries, early.workspace_events), (4, 0, 0));
 
     shop.fill(100_000).await;
-    let (listed, has_more) = shop.moderation.tenants.first_outside_users(shop.workspace, 1_000).await.unwrap();
-    assert_eq!((listed.len(), has_more), (1_000, true));
+    let (listed, next) = shop.moderation.tenants.outside_users(shop.workspace, None, 1_000).await.unwrap();
+    assert_eq!((listed.len(), next.is_some()), (1_000, true));
     // Filling may outlast an entry of those caches.
     shop.sign_up(3).await;
     assert_eq!(shop.sign_up(4).await, early);

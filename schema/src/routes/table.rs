@@ -200,8 +200,7 @@ macro_rules! with_routes {
             operation("members", "rooms", Rate::Read, Access::Delegated(Action::Read), "List a room's members")
             .query(&[CURSOR, LIMIT, SEARCH, optional("ids", "string", "Up to 200 comma-separated user ids. Non-members are skipped.")])
             .response::<Members>().errors(&[NotFound, TooLong])
-            .description("Pass at most one of `cursor`, `q` and `ids`. `q` returns the best `limit` matches, and `ids` ignores `limit`. \
-                In a room of 5,000 or more members, `q` considers only the server's 200 best matches.");
+            .description("Pass at most one of `cursor`, `q` and `ids`. `q` returns the best `limit` matches, and `ids` ignores `limit`.");
         put "/v1/rooms/{room}/members/{user}" => members::invite_or_promote,
             operation("putMember", "rooms", Rate::Event, Access::Delegated(Action::Invite { role: Role::Member }),
                 "Add a member or set a role")

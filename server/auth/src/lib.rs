@@ -29,6 +29,7 @@ use schema::{DeviceId, LoginId, UserId};
 
 pub use account_data::{DeviceData, ProfileData};
 pub use accounts::Accounts;
+pub use accounts::directory::candidates::Candidates;
 pub use accounts::directory::list::UserPage;
 pub use accounts::directory::{UserOrder, UserQuery};
 pub use accounts::users::profile as profile_of;

@@ -5,18 +5,17 @@ use std::collections::HashSet;
 
 use features::tenants::{Permission, Tenants};
 use futures_util::future::join_all;
-use hubbub_auth::{Identity, UserOrder, UserQuery};
+use hubbub_auth::Identity;
 use schema::error::RequestError;
 use schema::record::User;
 use schema::rest::DirectoryScope;
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, RoomKind, UserId, limits};
 
+use super::people_search::{People, best_matches};
 use super::{Http, Problem};
 
 const MEMBERS_PAGE: usize = 1_000;
-/// A tenant's further users are found through the server's best matches instead of its list.
-const TENANT_USERS_MAX: usize = 1_000;
 /// A search for unlisted accounts reads one page of members from this many of the caller's most recently active groups.
 const GROUPS_MAX: usize = 100;
 const GROUPS_AT_ONCE: usize = 20;
@@ -34,7 +33,7 @@ pub async fn search(http: &Http, who: Identity, workspace: Option<RoomId>, text:
         is_confined |= tenants.is_confined(caller).await?;
     }
     if let Some(workspace) = workspace {
-        add_members(http, caller, workspace, &mut users).await?;
+        users.extend(Box::pin(People::Members { room: workspace, caller }.candidates(http, text, limit)).await?);
         return best_matches(http, text, Some(users), limit).await;
     }
     if http.0.auth.tokens.is_admin_session(who).await? {
@@ -50,15 +49,15 @@ pub async fn search(http: &Http, who: Identity, workspace: Option<RoomId>, text:
         users.extend(candidates.into_iter().filter(|user| !hidden.contains(user)));
     }
     let rooms = http.0.node.rooms(caller).await?;
-    add_workspace_members(http, caller, &rooms, text, &mut users).await?;
+    for room in &rooms {
+        if room.kind == RoomKind::Workspace {
+            users.extend(Box::pin(workspace_candidates(http, caller, room.room, text, limit)).await?);
+        }
+    }
     if !is_confined {
         add_participants(http, caller, &rooms, &mut users).await?;
     }
     best_matches(http, text, Some(users), limit).await
-}
-
-async fn best_matches(http: &Http, text: &str, among: Option<HashSet<UserId>>, limit: usize) -> Result<Vec<User>, Problem> {
-    Ok(http.0.auth.accounts.search(UserQuery { text: text.to_owned(), among, order: UserOrder::Relevance, limit }).await?)
 }
 
 fn ids(users: &[User]) -> Vec<UserId> {
@@ -70,25 +69,26 @@ async fn unlisted(tenants: Option<&Tenants>, users: &[UserId]) -> Result<Vec<Use
     Ok(Box::pin(tenants.unlisted(users)).await.map_err(RequestError::from)?)
 }
 
-/// Adds the members of the caller's workspaces, and the customers of those in which the caller is staff.
-async fn add_workspace_members(
+/// The candidates among the workspace's members and, if the caller is staff, among its tenant's outside users.
+async fn workspace_candidates(
     http: &Http,
     caller: UserId,
-    rooms: &[RoomState],
+    workspace: RoomId,
     text: &str,
-    users: &mut HashSet<UserId>,
-) -> Result<(), Problem> {
-    for room in rooms {
-        if room.kind == RoomKind::Workspace {
-            match add_members(http, caller, room.room, users).await {
-                Ok(()) => users.extend(Box::pin(outside_users(http, caller, room.room, text)).await?),
-                // The room list may still name a workspace that the caller has just left.
-                Err(ErrorCode::NotFound) => {}
-                Err(code) => return Err(code.into()),
-            }
-        }
+    limit: usize,
+) -> Result<HashSet<UserId>, Problem> {
+    let members = People::Members { room: workspace, caller };
+    let mut users = match members.candidates(http, text, limit).await {
+        // The room list may still name a workspace that the caller has just left.
+        Err(problem) if problem.code == ErrorCode::NotFound => return Ok(HashSet::new()),
+        found => found?,
+    };
+    if let Some(tenants) = http.enabled::<Tenants>()
+        && tenants.is_staff(workspace, caller).await?
+    {
+        users.extend(People::OutsideUsers { tenants, workspace }.candidates(http, text, limit).await?);
     }
-    Ok(())
+    Ok(users)
 }
 
 /// Adds the members of the caller's direct rooms and groups.
@@ -108,28 +108,4 @@ async fn add_participants(http: &Http, caller: UserId, rooms: &[RoomState], user
         }
     }
     Ok(())
-}
-
-/// The tenant's users outside the workspace who may match `text`, if the caller is staff. The reads are limited however many there are.
-async fn outside_users(http: &Http, caller: UserId, workspace: RoomId, text: &str) -> Result<Vec<UserId>, Problem> {
-    let Some(tenants) = http.enabled::<Tenants>() else { return Ok(Vec::new()) };
-    if !tenants.is_staff(workspace, caller).await? {
-        return Ok(Vec::new());
-    }
-    let (mut users, has_more) = tenants.first_outside_users(workspace, TENANT_USERS_MAX).await?;
-    if has_more {
-        let matches = ids(&best_matches(http, text, None, limits::PAGE_MAX).await?);
-        users.extend(tenants.outside_users_among(workspace, &matches).await?);
-    }
-    Ok(users)
-}
-
-async fn add_members(http: &Http, caller: UserId, workspace: RoomId, users: &mut HashSet<UserId>) -> Result<(), ErrorCode> {
-    let mut after = None;
-    loop {
-        let page = http.0.node.members(caller, workspace, after, MEMBERS_PAGE).await?;
-        users.extend(page.iter().map(|member| member.user));
-        let Some(last) = page.get(MEMBERS_PAGE - 1) else { return Ok(()) };
-        after = Some(last.user);
-    }
 }

@@ -42,6 +42,7 @@ mod notify;
 mod ownership;
 mod pages;
 mod peer;
+mod people_search;
 mod previews;
 mod privacy;
 mod problem;

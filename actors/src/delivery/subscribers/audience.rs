@@ -217,7 +217,7 @@ impl Entry {
         }
         // Sent even without an audience, so that access never depends on the count of viewers.
         if let Some(access) = changed {
-            self.flush_reactions(room, outgoing);
+            self.flush_held(room, outgoing);
             for (worker, _) in &self.workers {
                 outgoing.add(*worker, WorkerCommand::Viewer(ViewerCommand::Restrict { room, policy: access.viewers }));
             }

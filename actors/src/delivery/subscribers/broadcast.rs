@@ -11,6 +11,7 @@ use schema::{Event, RoomId, ServerEvent};
 
 use super::reaction_buffer::is_reaction;
 use super::{AddressedResponse, Entry, Subscribers, remote};
+use crate::delivery::member_run::Change;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::history::access_after;
 use crate::journal::weight;
@@ -75,16 +76,21 @@ impl Subscribers {
             if let Some(view) = entry.view.as_mut() {
                 let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 debug_assert!(fresh.is_sorted_by(|a, b| a.seq < b.seq), "room {room} was broadcast out of order");
+                let members_before = view.members;
                 fresh.iter().for_each(|event| view.apply(event));
                 if is_contiguous {
                     // A viewer must not receive any event after the one that closes the room, and gets totals where reactions end.
                     let has_audience = entry.audience.is_some();
                     let ends_reactions = |event: &Event, next: &Event| has_audience && is_reaction(event) && !is_reaction(next);
-                    for events in fresh.chunk_by(|event, next| access_after(event).is_none() && !ends_reactions(event, next)) {
+                    let allows_runs = entry.allows_member_runs(members_before);
+                    let ends_run = |event: &Event, next: &Event| allows_runs && Change::of(event) != Change::of(next);
+                    let ends_chunk = |event: &Event, next: &Event| ends_reactions(event, next) || ends_run(event, next);
+                    for events in fresh.chunk_by(|event, next| access_after(event).is_none() && !ends_chunk(event, next)) {
                         entry.announce_totals_before(room, events, &mut outgoing);
-                        if entry.reactions.is_some() || entry.should_buffer(events) {
+                        let is_in_run = allows_runs && entry.hold_members(room, events, &self.buffered, &mut outgoing);
+                        if !is_in_run && (entry.held.is_some() || entry.should_buffer(events)) {
                             entry.buffer_reactions(room, events, &self.buffered, &mut outgoing);
-                        } else {
+                        } else if !is_in_run {
                             add_batches(room, &entry.workers, events, &mut outgoing);
                         }
                         entry.update_audience(room, events, &mut outgoing);

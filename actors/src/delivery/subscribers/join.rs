@@ -13,6 +13,8 @@ use crate::history::{Reader, View, room_state};
 
 /// How long a join waits for the local broadcast head to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a new member's join waits for a bulk membership change to pause.
+const MEMBER_RUN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What a connection receives before the room's events.
 enum InitialFrames<'a> {
@@ -83,7 +85,8 @@ impl Subscribers {
         mut frames: InitialFrames<'_>,
     ) -> Result<Option<View>, store::Error> {
         let pending = self.start_join(room);
-        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
+        let mut deadline = Instant::now() + CATCH_UP_TIMEOUT;
+        let run_deadline = Instant::now() + MEMBER_RUN_TIMEOUT;
         loop {
             // Taken before the role is read, so that any removal that the read misses is detected or broadcast after the join.
             let state = pending.state();
@@ -103,6 +106,12 @@ impl Subscribers {
                 // Boxed, so that the future of an ordinary join is small.
                 Box::pin(replay.read(reader, &pending)).await?;
             }
+            if matches!(frames, InitialFrames::State(_)) {
+                // Joining would cut the run short, and the connection would get the rest of it. After the timeout it does.
+                let started = Instant::now();
+                drop(pending.wait_until(reader, run_deadline, || pending.with(|entry| entry.held_change().is_none())).await);
+                deadline += started.elapsed();
+            }
             if is_owner_unchanged()
                 && let Some(view) = pending.join(user, connection, state.removals, &frames)
             {
@@ -115,7 +124,7 @@ impl Subscribers {
     pub(crate) fn send_room_state(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId, removed: Option<u64>) {
         let mut shard = self.shard(session_room.room).lock();
         let Some(entry) = shard.get_mut(&session_room.room) else { return };
-        self.flush_reactions(session_room.room, entry);
+        self.flush_held(session_room.room, entry);
         if let Some(view) = entry.view.as_ref().filter(|view| view.removed == removed) {
             self.send(connection, ServerEvent::Room(room_state(user, session_room, view)));
         }
@@ -248,7 +257,7 @@ impl PendingJoin<'_> {
     /// Counts the connection and queues the command that subscribes it. The lock on `entry` puts that command after the events in the view
     /// and before the next broadcast.
     pub(super) fn add(&self, entry: &mut Entry, connection: ConnectionId, command: WorkerCommand) {
-        self.subscribers.flush_reactions(self.room, entry);
+        self.subscribers.flush_held(self.room, entry);
         match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.worker) {
             Some((_, count)) => *count += 1,
             None => entry.workers.push((connection.worker, 1)),

@@ -12,6 +12,7 @@ mod denials;
 pub mod idle;
 mod join;
 mod loads;
+mod member_runs;
 mod muting;
 mod own_state;
 mod prefetch;
@@ -49,6 +50,7 @@ use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, SlotId};
 use smallvec::SmallVec;
 use store::locks::{NodeMutex, Sharded, shard_of};
 
+use crate::delivery::member_run::Change;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use crate::history::View;
 use crate::routing::reconciler::Deadline;
@@ -63,7 +65,7 @@ use idle::IdleRooms;
 pub(crate) use own_state::{Fetch, Scope};
 pub(crate) use prefetch::{JoinAttempt, Omission, PreparedJoins};
 pub(crate) use pressure::{PRESSURE_NOTICE, Pressure};
-use reactions::{BufferTotals, TrackedBuffer};
+use reactions::{BufferTotals, Held};
 pub(super) use receipt_log::LARGE_MESSAGES_MAX;
 use receipts::Receipts;
 use remote::RemoteEntry;
@@ -133,8 +135,8 @@ struct Entry {
     is_typing: bool,
     /// Whether the entry is queued in `Subscribers::idle`.
     is_retained: bool,
-    /// Reactions that are applied to the view but not sent to local connections yet.
-    reactions: Option<Box<TrackedBuffer>>,
+    /// Events that are applied to the view but not sent to local connections yet.
+    held: Option<Box<Held>>,
     remote: Option<Box<RemoteEntry>>,
     /// Set in a room that viewers subscribe to on this node.
     audience: Option<Box<Audience>>,
@@ -148,7 +150,7 @@ impl Entry {
     /// Closes the room's connections so that they reconnect and resume. Used when the missed events are unknown or too many.
     fn disconnect_all(&mut self, room: RoomId, outgoing: &mut Outgoing) {
         metrics().subscriptions_lost.increment(1);
-        self.flush_reactions(room, outgoing);
+        self.flush_held(room, outgoing);
         for (worker, _) in &self.workers {
             outgoing.add(*worker, WorkerCommand::CloseSubscribers { room, code: CloseCode::Drain });
         }
@@ -253,7 +255,7 @@ impl Subscribers {
     /// Unsubscribes a connection that stays open, at once. A removed member needs no such call: the removal event ends its subscriptions.
     pub fn part(&self, room: RoomId, connection: ConnectionId) {
         let mut shard = self.shard(room).lock();
-        shard.get_mut(&room).into_iter().for_each(|entry| self.flush_reactions(room, entry));
+        shard.get_mut(&room).into_iter().for_each(|entry| self.flush_held(room, entry));
         self.worker_queue(connection).push(WorkerCommand::Leave { connection, room });
     }
 
@@ -296,6 +298,10 @@ impl Subscribers {
         }
     }
     fn push_ephemeral(&self, entry: &mut Entry, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+        // Only counts may still reach a member whose removal is held.
+        if entry.held_change() == Some(Change::Removal) && !matches!(event, ServerEvent::Online(_) | ServerEvent::Viewers(_)) {
+            self.flush_held(room, entry);
+        }
         if let ServerEvent::Read(read) = event {
             return self.push_receipts(entry, room, receipts::for_everyone(read.marks));
         }

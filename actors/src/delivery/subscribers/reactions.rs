@@ -9,6 +9,7 @@ use store::locks::NodeMutex;
 use tokio::sync::Notify;
 
 use super::broadcast::add_batches;
+use super::member_runs::MemberBuffer;
 use super::reaction_buffer::{BufferSize, CONNECTIONS_MIN, ReactionBuffer, is_reaction};
 use super::{Entry, Outgoing, Subscribers};
 use crate::telemetry::metrics::metrics;
@@ -44,6 +45,12 @@ impl BufferTotals {
     }
 }
 
+/// A room's events that wait for a tick.
+pub(super) enum Held {
+    Reactions(TrackedBuffer),
+    Members(MemberBuffer),
+}
+
 /// One room's reaction buffer. Dropping it subtracts its size from the totals.
 pub(super) struct TrackedBuffer {
     buffer: ReactionBuffer,
@@ -76,40 +83,48 @@ impl Entry {
     pub(super) fn buffer_reactions(&mut self, room: RoomId, fresh: &[&Arc<Event>], totals: &Arc<BufferTotals>, outgoing: &mut Outgoing) {
         let should_buffer = self.should_buffer(fresh);
         let has_capacity = totals.has_capacity();
-        let reactions = self.reactions.get_or_insert_with(|| {
+        let held = self.held.get_or_insert_with(|| {
             totals.request_tick(room);
-            Box::new(TrackedBuffer { buffer: ReactionBuffer::default(), totals: totals.clone() })
+            Box::new(Held::Reactions(TrackedBuffer { buffer: ReactionBuffer::default(), totals: totals.clone() }))
         });
+        let Held::Reactions(reactions) = &mut **held else { unreachable!("any other event ends a run of `member` events") };
         let ready = reactions.update(|buffer| buffer.push(fresh, should_buffer && has_capacity));
         let is_empty = reactions.buffer.size() == BufferSize::default();
         if should_buffer && is_empty {
             metrics().reaction_buffer_overflows.increment(1);
         }
         if is_empty {
-            self.reactions = None;
+            self.held = None;
         }
         add_batches(room, &self.workers, &ready.iter().collect::<Vec<_>>(), outgoing);
     }
 
     pub(super) fn on_ephemeral(&mut self) {
-        if let Some(reactions) = &mut self.reactions {
+        if let Some(Held::Reactions(reactions)) = self.held.as_deref_mut() {
             reactions.buffer.on_ephemeral();
         }
     }
 
-    pub(super) fn flush_reactions(&mut self, room: RoomId, outgoing: &mut Outgoing) {
-        if let Some(mut reactions) = self.reactions.take() {
-            let events = reactions.update(ReactionBuffer::flush);
-            add_batches(room, &self.workers, &events.iter().collect::<Vec<_>>(), outgoing);
+    pub(super) fn flush_held(&mut self, room: RoomId, outgoing: &mut Outgoing) {
+        match self.held.take().as_deref_mut() {
+            None => {}
+            Some(Held::Reactions(reactions)) => {
+                let events = reactions.update(ReactionBuffer::flush);
+                add_batches(room, &self.workers, &events.iter().collect::<Vec<_>>(), outgoing);
+            }
+            Some(Held::Members(buffer)) => {
+                buffer.send(room, &self.workers, outgoing);
+                self.wake_joins();
+            }
         }
     }
 }
 
 impl Subscribers {
-    /// Sends the room's buffered reactions. Must be called before a subscription changes.
-    pub(super) fn flush_reactions(&self, room: RoomId, entry: &mut Entry) {
+    /// Sends the room's held events. Must be called before a subscription changes.
+    pub(super) fn flush_held(&self, room: RoomId, entry: &mut Entry) {
         let mut outgoing = Outgoing::default();
-        entry.flush_reactions(room, &mut outgoing);
+        entry.flush_held(room, &mut outgoing);
         self.push(outgoing);
     }
 
@@ -121,21 +136,30 @@ impl Subscribers {
         self.buffered.started.clone()
     }
 
-    /// Sends the buffered reactions and the totals that are due.
+    /// Sends the held events and the totals that are due.
     pub fn tick(&self) {
         let rooms = std::mem::take(&mut *self.buffered.rooms.lock());
         for room in rooms {
             let mut shard = self.shard(room).lock();
             let mut outgoing = Outgoing::default();
             let Some(entry) = shard.get_mut(&room) else { continue };
-            if let Some(reactions) = &mut entry.reactions {
-                let events = reactions.update(ReactionBuffer::tick);
-                if events.is_empty() {
-                    self.buffered.rooms.lock().insert(room);
-                } else {
-                    entry.reactions = None;
-                    add_batches(room, &entry.workers, &events.iter().collect::<Vec<_>>(), &mut outgoing);
+            match entry.held.as_deref_mut() {
+                None => {}
+                Some(Held::Reactions(reactions)) => {
+                    let events = reactions.update(ReactionBuffer::tick);
+                    if !events.is_empty() {
+                        entry.held = None;
+                        add_batches(room, &entry.workers, &events.iter().collect::<Vec<_>>(), &mut outgoing);
+                    }
                 }
+                Some(Held::Members(buffer)) => {
+                    if buffer.tick() {
+                        entry.flush_held(room, &mut outgoing);
+                    }
+                }
+            }
+            if entry.held.is_some() {
+                self.buffered.rooms.lock().insert(room);
             }
             entry.announce_totals(room, &mut outgoing);
             self.schedule_totals(room, entry);

@@ -83,7 +83,7 @@ impl Audience {
         (!own.is_empty()).then(|| EncodedEvent::new(ServerEvent::OwnReactions(OwnReactions { room, own })))
     }
 
-    fn has_unannounced_reactions(&self) -> bool {
+    pub(super) fn has_unannounced_reactions(&self) -> bool {
         matches!(&self.stream, Stream::Ready(window) if window.has_unannounced_seqs() || window.summary.totals.has_changes())
     }
 

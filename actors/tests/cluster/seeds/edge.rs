@@ -124,6 +124,7 @@ impl Edge {
                     }
                 }
             }
+            WorkerCommand::MemberRun { .. } => return Err("the simulated rooms are too small for a run of `member` events".into()),
             WorkerCommand::Ephemeral { room, event, except } => {
                 if !self.connections.values().any(|socket| socket.rooms.contains(&room) && socket.client.displays(room)) {
                     event.mark_ignored();

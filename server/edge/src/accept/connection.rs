@@ -72,10 +72,20 @@ impl Listener {
         TlsStream::accept(certificates.config(), socket).await.map(Some)
     }
 
-    /// Whether half of the connections that HTTP can have are in use.
-    fn is_half_full(&self) -> bool {
+    /// The connections that HTTP can have beside the open WebSockets.
+    fn http_capacity(&self) -> usize {
         let free = self.budget().connections_max.saturating_sub(self.workers.connections());
-        self.http_connections() > free.min(self.workers.limits().http_connections_max) / 2
+        free.min(self.workers.limits().http_connections_max)
+    }
+
+    fn is_half_full(&self) -> bool {
+        self.http_connections() > self.http_capacity() / 2
+    }
+
+    /// The last quarter of the connections serves one request each, so that clients which keep theirs busy cannot lock others out.
+    fn is_reserve_in_use(&self) -> bool {
+        let capacity = self.http_capacity();
+        self.http_connections() > capacity - capacity / 4
     }
 
     /// Idle connections are kept only while they take no place that another client could need.
@@ -159,7 +169,7 @@ impl Listener {
             None => self.router.call(request).await?,
         };
         // A proxy's idle connections must not use up the reserve, and it is told instead of being timed out.
-        if self.is_draining() || (connection.is_proxy && self.is_half_full()) {
+        if self.is_draining() || self.is_reserve_in_use() || (connection.is_proxy && self.is_half_full()) {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)

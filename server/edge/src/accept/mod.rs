@@ -131,9 +131,9 @@ impl Listener {
         self.workers.limits().http_connections_max - self.http_permits.available_permits()
     }
 
-    /// The files that WebSockets and fallback streams use. A stream has a socket pair and an HTTP connection.
+    /// The files that WebSockets and fallback streams use. A stream has a socket pair and two HTTP connections.
     fn socket_files(&self) -> usize {
-        self.workers.connections() + 2 * self.stream_count()
+        self.workers.connections() + 3 * self.stream_count()
     }
 
     fn client_files(&self) -> usize {

@@ -18,6 +18,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use schema::ErrorCode;
 use schema::peer::{FallbackRequest, FallbackResponse};
 use schema::wire::Format;
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::Listener;
 use super::admission::{Admission, NODE_FULL, Refusal};
@@ -38,11 +39,14 @@ const NO_STREAM: Refusal = (ErrorCode::NotFound, Some("the stream has ended, or 
 const BUSY: Refusal = (ErrorCode::Busy, Some("the node cannot take this request yet; repeat it"));
 
 /// Closes the stream when its streaming response ends or is aborted.
-struct CloseOnDrop(Arc<Stream>);
+struct CloseOnDrop {
+    stream: Arc<Stream>,
+    _waiting: OwnedSemaphorePermit,
+}
 
 impl Drop for CloseOnDrop {
     fn drop(&mut self) {
-        self.0.close();
+        self.stream.close();
     }
 }
 
@@ -102,8 +106,9 @@ impl Listener {
         };
         let is_polled = parameter(query, "poll=") == Some("1");
         let Admission { address, permits, counted } = self.admit_client(connection.direct_peer(), &request.headers)?;
-        let Some(Ok(Opened { id, secret, stream, socket, task })) = fallback.reserve().map(|permit| fallback.open(permit, is_polled))
-        else {
+        let reserved = fallback.reserve().zip(fallback.reserve_waiting_response());
+        let opened = reserved.map(|(permit, waiting)| (fallback.open(permit, is_polled), waiting));
+        let Some((Ok(Opened { id, secret, stream, socket, task }), waiting)) = opened else {
             self.metrics.refused_full.increment(1);
             return Err(NODE_FULL);
         };
@@ -136,8 +141,8 @@ impl Listener {
                 connection.aborted.notify_one();
             }
         });
-        let chunks = stream::unfold(CloseOnDrop(stream), |guard| async move {
-            let chunk = guard.0.next_chunk().await?;
+        let chunks = stream::unfold(CloseOnDrop { stream, _waiting: waiting }, |guard| async move {
+            let chunk = guard.stream.next_chunk().await?;
             Some((chunk, guard))
         });
         let mut response = events_response(Body::from_stream(stream::iter([open]).chain(chunks).map(Ok::<_, Infallible>)));
@@ -165,6 +170,7 @@ impl Listener {
             }
             Method::GET => {
                 let seq = seq?;
+                let _waiting = fallback.reserve_waiting_response().ok_or(BUSY)?;
                 let waited = tokio::select! {
                     waited = fallback.request(node, id, FallbackRequest::Wait { seq }) => waited,
                     // A stopping node waits for its requests, and the drain does not end the polls of other nodes' streams.

@@ -60,6 +60,8 @@ pub struct Fallback {
     streams: Mutex<HashMap<String, Arc<Stream>>>,
     streams_max: usize,
     stream_permits: Arc<Semaphore>,
+    /// Responses that hold their connection while they wait for frames. They include the polls of other nodes' streams.
+    waiting_responses: Arc<Semaphore>,
     pub(crate) large_bodies: Semaphore,
     links: Mutex<HashMap<u64, LinkPermits>>,
     linger: Duration,
@@ -92,14 +94,15 @@ impl Fallback {
                 "hubbub_edge_fallback_connections", "mode" => mode
             )
         };
-        // Each stream holds an HTTP connection. The other half remains for POSTs and the REST API.
-        let streams_max = limits.http_connections_max / 2;
+        // A client keeps one HTTP connection for its stream and one for its POSTs. A quarter remains for other clients.
+        let streams_max = (limits.http_connections_max - limits.http_connections_max / 4) / 2;
         Arc::new(Self {
             peers: Box::new(peers),
             key: hmac::Key::new(hmac::HMAC_SHA256, secret),
             streams: Mutex::default(),
             streams_max,
             stream_permits: Arc::new(Semaphore::new(streams_max)),
+            waiting_responses: Arc::new(Semaphore::new(limits.http_connections_max / 2)),
             large_bodies: Semaphore::new(LARGE_BODIES_MAX),
             links: Mutex::default(),
             linger: Duration::from_millis(limits.linger_ms.into()),
@@ -126,6 +129,11 @@ impl Fallback {
     /// Returns `None` if the node holds as many streams as it may.
     pub(crate) fn reserve(&self) -> Option<OwnedSemaphorePermit> {
         self.stream_permits.clone().try_acquire_owned().ok()
+    }
+
+    /// Returns `None` if half of the node's HTTP connections already wait for frames.
+    pub(crate) fn reserve_waiting_response(&self) -> Option<OwnedSemaphorePermit> {
+        self.waiting_responses.clone().try_acquire_owned().ok()
     }
 
     pub(crate) fn open(self: &Arc<Self>, permit: OwnedSemaphorePermit, is_polled: bool) -> io::Result<Opened> {

@@ -118,6 +118,7 @@ impl IoWorker {
                     subscribed.event().subscription_start().is_some_and(|(room, ..)| is_subscribed(connection, room))
                 }
                 WorkerCommand::Batch { room, removed: Some(_), .. }
+                | WorkerCommand::MemberRun { room, .. }
                 | WorkerCommand::CloseSubscribers { room, .. }
                 | WorkerCommand::Viewer(ViewerCommand::Restrict { room, .. } | ViewerCommand::Ban { room, .. }) => *room == busy,
                 WorkerCommand::Batch { removed: None, .. }

@@ -19,7 +19,7 @@ use crate::outbox::{Class, Pull};
 pub(super) struct FanOut {
     pub room: RoomId,
     pub batches: Vec<Rc<FrameBatch>>,
-    /// What replaces `batches` for the connections that need only the later events.
+    /// What replaces `batches` for the connections that need other frames, usually only the later events.
     pub late: FastMap<u32, Rc<[Rc<FrameBatch>]>>,
     pub ephemerals: Vec<Ephemeral>,
     /// The member who leaves the room after these events.

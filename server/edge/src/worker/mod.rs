@@ -19,6 +19,7 @@ mod fan_out;
 mod feed;
 mod large_hello;
 mod leases;
+mod member_runs;
 mod messages;
 mod moves;
 mod read;

@@ -87,6 +87,7 @@ impl IoWorker {
                 | WorkerCommand::Leave { .. }
                 | WorkerCommand::InitialSync { .. }
                 | WorkerCommand::CloseSubscribers { .. }
+                | WorkerCommand::MemberRun { .. }
                 | WorkerCommand::Viewer(_) => {
                     open.clear();
                     self.work_queue.push_back(Work::Command(command));
@@ -118,11 +119,14 @@ impl IoWorker {
                 Work::Command(WorkerCommand::Batch { room, events, removed }) => self.accept_events(room, events, removed),
                 Work::Command(WorkerCommand::Ephemeral { room, event, except }) => self.accept_ephemeral(room, event, except),
                 Work::Tick(room) => self.take_tick(room),
-                // Many viewers may leave, so the held events go out first, encoded once and in slices.
-                Work::Command(WorkerCommand::Viewer(ViewerCommand::Restrict { room, .. })) if self.ticks.is_in_progress(room) => {
+                // Many connections may leave, so the held events go out first, encoded once and in slices.
+                Work::Command(WorkerCommand::Viewer(ViewerCommand::Restrict { room, .. }) | WorkerCommand::MemberRun { room, .. })
+                    if self.ticks.is_in_progress(room) =>
+                {
                     self.work_queue.push_front(work);
                     self.take_tick(room)
                 }
+                Work::Command(WorkerCommand::MemberRun { room, run }) => self.accept_member_run(room, &run),
                 Work::FanOut(fan_out) => Some(*fan_out),
                 Work::Trace(room, writing) => {
                     budget -= 1;
@@ -216,7 +220,7 @@ impl IoWorker {
             }
             WorkerCommand::Receipts(receipts) => self.send_receipts(&receipts),
             WorkerCommand::Viewer(command) => self.handle_viewer_command(command),
-            WorkerCommand::Batch { .. } | WorkerCommand::Ephemeral { .. } | WorkerCommand::Drain(_) => {
+            WorkerCommand::Batch { .. } | WorkerCommand::MemberRun { .. } | WorkerCommand::Ephemeral { .. } | WorkerCommand::Drain(_) => {
                 unreachable!("these commands are processed in slices")
             }
         }

@@ -6,14 +6,16 @@ use schema::UserId;
 use schema::record::UserTerm;
 use store::records::decode;
 
-use super::terms::Position;
+use super::Filter;
+use super::terms::{Position, SHARDS};
 use crate::{Accounts, Error};
 
 /// The longest words of a query are looked up. The others only filter.
 const WORDS_MAX: usize = 3;
 
+/// Users who may match a text. Their names have not been checked.
 #[derive(Default)]
-pub(crate) struct Candidates {
+pub struct Candidates {
     /// Matches at the start of a word come first.
     pub users: Vec<UserId>,
     /// Whether every match is among them.
@@ -21,6 +23,14 @@ pub(crate) struct Candidates {
 }
 
 impl Accounts {
+    /// Looks `text` up in the index alone, and stops at about `count` users for each of its words.
+    pub async fn indexed_candidates(&self, text: &str, count: usize) -> Result<Candidates, Error> {
+        if !self.is_index_complete().await? {
+            return Ok(Candidates::default());
+        }
+        self.candidates(&Filter::new(text, None).text, count.div_ceil(usize::from(SHARDS))).await
+    }
+
     /// `text` must be folded. Each look-up reads up to `shard_rows` rows of every shard.
     pub(super) async fn candidates(&self, text: &str, shard_rows: usize) -> Result<Candidates, Error> {
         let mut words: Vec<&str> = text.split_whitespace().collect();

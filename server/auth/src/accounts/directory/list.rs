@@ -8,11 +8,11 @@ use schema::record::User;
 use super::Filter;
 use crate::{Accounts, Error, check_username};
 
-/// The most users that one page examines.
+/// The most users that one walk examines.
 const EXAMINED_MAX: usize = 2_000;
 const BATCH: usize = 250;
-/// Index rows per shard. A text with more matches is common enough to be found by reading users in order.
-const SHARD_ROWS: usize = 128;
+/// The index rows per shard that are read before each walk.
+const SHARD_ROWS: [usize; 3] = [128, 512, 4_096];
 
 /// A page may be short or empty although `next` is present.
 #[derive(Clone, Debug)]
@@ -38,24 +38,39 @@ impl Accounts {
     }
 
     /// `limit` must not be 0.
+    ///
+    /// Walking through the users is cheaper than reading all of a common name's matches, unless they lie further on in the alphabet. The
+    /// two therefore take turns until the page is full.
     pub(super) async fn page(&self, filter: &Filter, after: &str, limit: usize) -> Result<UserPage, Error> {
-        let Some(candidates) = self.all_candidates(filter).await? else { return self.walk(filter, after, limit).await };
-        let mut users = self.matching(filter, &candidates).await?;
+        if let Some(scope) = &filter.among {
+            return self.page_among(filter, &scope.iter().copied().collect::<Vec<_>>(), after, limit).await;
+        }
+        if filter.text.len() <= 1 || !self.is_index_complete().await? {
+            return self.walk(filter, after, limit).await;
+        }
+        let mut users = Vec::new();
+        let mut next = Some(after.to_owned());
+        for shard_rows in SHARD_ROWS {
+            let wanted = limit - users.len();
+            let Some(after) = next.take_if(|_| wanted > 0) else { break };
+            let candidates = self.candidates(&filter.text, shard_rows).await?;
+            let rest = if candidates.is_complete {
+                self.page_among(filter, &candidates.users, &after, wanted).await?
+            } else {
+                self.walk(filter, &after, wanted).await?
+            };
+            users.extend(rest.users);
+            next = rest.next;
+        }
+        Ok(UserPage { users, next })
+    }
+
+    /// `candidates` must include every match.
+    async fn page_among(&self, filter: &Filter, candidates: &[UserId], after: &str, limit: usize) -> Result<UserPage, Error> {
+        let mut users = self.matching(filter, candidates).await?;
         users.retain(|user| user.name.to_ascii_lowercase().as_str() > after);
         users.sort_by_cached_key(|user| user.name.to_ascii_lowercase());
         Ok(cut(users, limit))
-    }
-
-    /// Users that include every match, if the scope or the index narrows them down.
-    async fn all_candidates(&self, filter: &Filter) -> Result<Option<Vec<UserId>>, Error> {
-        if let Some(scope) = &filter.among {
-            return Ok(Some(scope.iter().copied().collect()));
-        }
-        if filter.text.len() <= 1 || !self.is_index_complete().await? {
-            return Ok(None);
-        }
-        let candidates = self.candidates(&filter.text, SHARD_ROWS).await?;
-        Ok(candidates.is_complete.then_some(candidates.users))
     }
 
     /// Reads users in order, without the index.

@@ -4,7 +4,7 @@
 //! row, which remains the source of truth.
 
 mod backfill;
-mod candidates;
+pub(crate) mod candidates;
 mod index;
 pub(crate) mod list;
 mod terms;

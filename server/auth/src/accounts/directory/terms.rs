@@ -13,7 +13,7 @@ use store::Range;
 
 use crate::unicode::fold;
 
-const SHARDS: u8 = 16;
+pub(super) const SHARDS: u8 = 16;
 /// The characters that select the partition.
 const HEAD_CHARS: usize = 2;
 /// Longer texts are looked up by their beginning.

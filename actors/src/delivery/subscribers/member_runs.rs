@@ -1,0 +1,95 @@
+//! Holds a large room's bulk membership change until it pauses, and then sends it to the I/O workers as one `MemberRun`.
+//!
+//! Like buffered reactions, held events are already in the view, so they are flushed before any other event or a change of subscription.
+//! A run has either removals or grants. Once the head has reached a user's new membership, their earlier removal is therefore queued.
+
+use std::sync::Arc;
+
+use schema::{Event, RoomId};
+
+use super::audience::Audience;
+use super::reactions::{BufferTotals, Held};
+use super::{Entry, Outgoing};
+use crate::delivery::member_run::{Change, MemberRun};
+use crate::delivery::worker_queue::WorkerCommand;
+use crate::telemetry::metrics::metrics;
+
+/// Smaller rooms get every event.
+const MEMBERS_MIN: u32 = 100;
+/// A run starts when this many events are committed together, so single changes are never delayed.
+const EVENTS_MIN: usize = 8;
+const EVENTS_MAX: usize = 4_096;
+/// Viewers get every event of a run, which must fit into an outbox.
+const VIEWER_EVENTS_MAX: usize = 256;
+/// A run that keeps growing is sent after this many ticks.
+const TICKS_MAX: u8 = 4;
+
+pub(super) struct MemberBuffer {
+    change: Change,
+    events: Vec<Arc<Event>>,
+    ticks: u8,
+    has_grown: bool,
+}
+
+impl MemberBuffer {
+    /// Returns whether the run should be sent in this tick.
+    pub(super) fn tick(&mut self) -> bool {
+        self.ticks += 1;
+        !std::mem::take(&mut self.has_grown) || self.ticks >= TICKS_MAX
+    }
+
+    pub(super) fn send(&self, room: RoomId, workers: &[(u16, u32)], outgoing: &mut Outgoing) {
+        metrics().broadcast.increment(self.events.len() as u64);
+        let run = Arc::new(MemberRun::new(&self.events));
+        for (worker, _) in workers {
+            outgoing.add(*worker, WorkerCommand::MemberRun { room, run: run.clone() });
+        }
+    }
+}
+
+impl Entry {
+    /// The kind of change that is being held.
+    pub(super) fn held_change(&self) -> Option<Change> {
+        match self.held.as_deref()? {
+            Held::Members(buffer) => Some(buffer.change),
+            Held::Reactions(_) => None,
+        }
+    }
+
+    /// Whether the events that have just been applied to the view may form a run. The clients of an encrypted room must learn of each
+    /// removal before they encrypt again.
+    pub(super) fn allows_member_runs(&self, members_before: u32) -> bool {
+        let is_eligible =
+            self.view.as_ref().is_some_and(|view| view.members.max(members_before) >= MEMBERS_MIN && view.encrypted_since.is_none());
+        is_eligible || self.held_change().is_some()
+    }
+
+    /// Holds `events`, which must all have the same `Change`, if they start or continue a run. Otherwise it ends the current run, and
+    /// returns false.
+    pub(super) fn hold_members(&mut self, room: RoomId, events: &[&Arc<Event>], totals: &BufferTotals, outgoing: &mut Outgoing) -> bool {
+        let change = events.first().and_then(|event| Change::of(event));
+        if self.held_change().is_some_and(|held| Some(held) != change) {
+            self.flush_held(room, outgoing);
+        }
+        let Some(change) = change else { return false };
+        if self.held_change().is_none() {
+            if events.len() < EVENTS_MIN || self.view.as_ref().is_none_or(|view| view.encrypted_since.is_some()) {
+                return false;
+            }
+            self.flush_held(room, outgoing);
+            self.held = Some(Box::new(Held::Members(MemberBuffer { change, events: Vec::new(), ticks: 0, has_grown: true })));
+            totals.request_tick(room);
+        }
+        let audience = self.audience.as_deref().filter(|audience| audience.is_ready());
+        let events_max = if audience.is_some() { VIEWER_EVENTS_MAX } else { EVENTS_MAX };
+        // Totals must not overtake the events that precede them.
+        let are_totals_pending = audience.is_some_and(Audience::has_unannounced_reactions);
+        let Some(Held::Members(buffer)) = self.held.as_deref_mut() else { unreachable!("the run has started") };
+        buffer.events.extend(events.iter().map(|event| Arc::clone(event)));
+        buffer.has_grown = true;
+        if are_totals_pending || buffer.events.len() >= events_max {
+            self.flush_held(room, outgoing);
+        }
+        true
+    }
+}
