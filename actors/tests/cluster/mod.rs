@@ -25,6 +25,7 @@ mod rereads;
 mod rooms;
 mod seeds;
 mod sessions;
+mod shared_joins;
 mod signals;
 mod snapshots;
 mod unavailable;

@@ -1,12 +1,13 @@
-//! Quiet journals are trimmed, and a failing slot is reported without stopping the others.
+//! Quiet journals are trimmed, a busy one is projected early, and a failing slot is reported without stopping the others.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use actors::Config;
 use schema::client::RoomCommand;
 use store::op::Op;
-use store::sim::Fault;
+use store::sim::{Fault, SimStore};
 
 use crate::support::{TestNode, header, user};
 
@@ -46,6 +47,21 @@ async fn an_idle_node_stops_trimming_and_resumes_after_a_post() {
     fixture.post(user(1), room, 1, "wakes the projector").await.unwrap();
     pass_minutes(&fixture, 11..=17).await;
     assert!(fixture.store.with(|core| core.read(fixture.node.reader().slot(room), 1, 9)).is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn hot_room_does_not_wait_for_the_projection_interval() {
+    let interval = Duration::from_secs(3_600);
+    let config = Config { slots: 1, tail_events_max: 256, projection_interval: (interval, interval), ..Config::default() };
+    let fixture = TestNode::with_config(config, SimStore::default()).await;
+    let room = fixture.create_group(user(1), &[]).await;
+    let posts = async {
+        for after in 1..=1_000 {
+            fixture.post(user(1), room, after, "fills the tail").await.unwrap();
+            tokio::time::sleep(Duration::from_millis(1)).await; // poll: paused time
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(5), posts).await.expect("a backlog ends the projector's wait");
 }
 
 #[tokio::test(start_paused = true)]
