@@ -3,6 +3,7 @@
 //!
 //! `Client` is a handle to a task, which stops when the handle is dropped or ended. The decisions are in `core`.
 
+pub(crate) mod attention;
 pub(crate) mod core;
 mod driver;
 pub mod frame;

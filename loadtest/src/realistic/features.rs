@@ -17,15 +17,13 @@ use super::dataset::Dataset;
 use super::receiver::Receiver;
 use super::server::send;
 use super::variant::{Evidence, Feature};
-use crate::client::{Api, Error, Target};
+use crate::client::{Api, Error, Target, attention};
 use crate::process::Process;
 use crate::report::{RunReport, Verdict, screen};
 use crate::users::{self, TestUser};
 
 const BLOCKED_PHRASE: &str = "free spins";
 const CONCURRENT_REQUESTS: usize = 32;
-/// As in the web client.
-const ATTENTION_EVERY: Duration = Duration::from_secs(60);
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Each poll of the node costs it CPU time that counts in the result.
 const NODE_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -107,17 +105,25 @@ impl Features<'_> {
         self.report_attention(&self.dataset.online, |_| Instant::now()).await.context("cannot report attention")
     }
 
-    /// Runs `work` while the online users repeat their attention reports.
-    pub async fn while_attending<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+    /// Whether the online users must and can repeat their attention reports over their sockets.
+    pub async fn attends_over_socket(&self) -> Result<bool> {
+        if !self.enabled.contains(&Feature::Notifications) {
+            return Ok(false);
+        }
+        attention::is_supported(self.target, &self.dataset.admin).await.context("cannot report attention over the socket")
+    }
+
+    /// Runs `work`. Meanwhile the online users repeat their attention reports over REST, unless their sockets carry them.
+    pub async fn while_attending<T>(&self, is_over_socket: bool, work: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             result = work => result,
-            Err(error) = self.repeat_attention(), if self.enabled.contains(&Feature::Notifications) => Err(error),
+            Err(error) = self.repeat_attention(), if !is_over_socket && self.enabled.contains(&Feature::Notifications) => Err(error),
         }
     }
 
     async fn repeat_attention(&self) -> Result<Infallible> {
         let mut users = self.dataset.online.clone();
-        let spacing = ATTENTION_EVERY / users.len() as u32;
+        let spacing = attention::INTERVAL / users.len() as u32;
         let mut round = Instant::now();
         loop {
             let at = move |index: usize| round + spacing * index as u32;
@@ -128,7 +134,7 @@ impl Features<'_> {
                 users = users::add_all(self.nodes[0], users.iter().map(|user| user.name.clone()).collect(), true, &|_| {}).await?;
                 self.report_attention(&users, at).await.context("cannot report attention")?;
             }
-            round += ATTENTION_EVERY;
+            round += attention::INTERVAL;
         }
     }
 

@@ -59,9 +59,9 @@ pub struct Options {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Clients {
-    /// Each user sends `show` for the room of their latest action.
+    /// Each user sends `show` for the room of their latest action, and reports attention over the socket.
     Current,
-    /// No user sends `show`, so every user gets the typing and receipts of all their rooms.
+    /// No user sends `show`, so every user gets the typing and receipts of all their rooms. Attention is reported over REST.
     Released,
 }
 

@@ -138,6 +138,8 @@ async fn measure(
     let run_options = run::Options { trust: Some(trust), addresses, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &run_options);
     prepared.target_config.is_cluster = true;
+    let is_over_socket = features.attends_over_socket().await?;
+    prepared.settings.attention = is_over_socket;
     let on_event = |event| progress.on_event(&event);
     progress.stage("enabling features");
     features.enable().await?;
@@ -157,7 +159,7 @@ async fn measure(
         tokio::time::sleep(half).await;
         Statements::sent_by(&nodes).await
     };
-    let (loaded, at_half) = tokio::try_join!(features.while_attending(connected.load()), count_at_half)?;
+    let (loaded, at_half) = tokio::try_join!(features.while_attending(is_over_socket, connected.load()), count_at_half)?;
     let second_half = Statements::sent_by(&nodes).await?.minus(at_half);
     print_second_half(second_half.minus(idle_per_second.times((started.elapsed() - half).as_secs_f64())), dataset.workload.posts);
     progress.stage("waiting for deferred work");

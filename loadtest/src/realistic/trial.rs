@@ -56,6 +56,8 @@ async fn measure(
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
     prepared.settings.show = Some(clients == Clients::Current);
+    let is_over_socket = clients == Clients::Current && features.attends_over_socket().await?;
+    prepared.settings.attention = is_over_socket;
     let on_event = |event| progress.on_event(&event);
 
     progress.stage("enabling features");
@@ -68,7 +70,7 @@ async fn measure(
     let writes_before = node.metric(WRITES_METRIC).await?;
     let lock_times = run::lock_times::Sample::take(node).await;
     let cpu_before_us = node.cpu_us()?;
-    let loaded = features.while_attending(connected.load()).await?;
+    let loaded = features.while_attending(is_over_socket, connected.load()).await?;
     let load_cpu_us = node.cpu_us()? - cpu_before_us;
     let load_ended = Instant::now();
     if let Some(before) = lock_times {

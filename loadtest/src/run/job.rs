@@ -50,6 +50,9 @@ pub struct UserSettings {
     pub prose: bool,
     /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
     pub show: Option<bool>,
+    /// Whether each user reports attention over the socket while the phases run.
+    #[serde(default)]
+    pub attention: bool,
     /// Replaces the default limit of the delay before a reconnect or a retry.
     pub backoff_max: Option<Duration>,
     /// Replaces the default time without a new connection after which connecting fails.

@@ -22,6 +22,7 @@ use super::ticker::Ticker;
 use super::unanswered;
 use super::user::{Core, SdkTimers, Shared, Timing, User};
 use super::viewers::Viewers;
+use crate::client::attention;
 use crate::history::Recorder;
 use crate::measure::{ActionKind, ActionStats, Tally, own};
 use crate::plan::{Activity, Headcount, Plan, PlannedAction};
@@ -230,6 +231,10 @@ impl Worker {
             .map(move |action| PlannedAction { at_us: action.at_us - from_us, ..action });
         let mut ticker = Ticker::start(actions, self.shared.clock.at(at_us));
         self.viewers.send(move |viewers| viewers.begin(at_us, from_us..to_us));
+        if self.job.settings.attention {
+            let spacing_us = attention::INTERVAL.as_micros() as u64 / self.users.len().max(1) as u64;
+            (0_u64..).zip(&self.users).for_each(|(index, user)| user.attend(at_us + index * spacing_us..at_us + to_us - from_us));
+        }
         self.start_us = at_us;
         self.seconds = 0;
         self.take_cpu_us();

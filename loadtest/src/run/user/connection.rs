@@ -6,6 +6,7 @@ use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
@@ -167,6 +168,11 @@ impl User {
     /// With a time, the user connects now. With `None`, the user disconnects as soon as all requests have been answered.
     pub(crate) fn set_active_from(&self, at_us: Option<u64>) {
         self.active_from_us.set(at_us);
+        self.wake();
+    }
+    /// Reports attention from the start of `period_us` until its end, on the run clock.
+    pub(crate) fn attend(&self, period_us: Range<u64>) {
+        self.core.borrow_mut().attention_us = period_us;
         self.wake();
     }
     pub(crate) fn is_active_at(&self, at_us: u64) -> bool {

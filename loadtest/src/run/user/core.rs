@@ -3,6 +3,7 @@
 //! Invariant: a request is in flight until an `ok`, a permanent `error` or its own event arrives.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use schema::client::{self, Resume, RoomCommand};
@@ -11,8 +12,8 @@ use schema::{ClientEvent, Cmid, DeviceId, RoomId, UserId};
 
 use super::cursor::RoomCursor;
 use super::sdk::{ReadMarker, SdkTimers};
-use crate::client::handshake;
 use crate::client::outbox::Outbox;
+use crate::client::{attention, handshake};
 use crate::history::{Entry, RequestKey};
 use crate::measure::ActionKind;
 use crate::report::ViolationKind;
@@ -51,6 +52,8 @@ pub struct Core {
     pub shown: Option<usize>,
     /// With `None`, each read and typing action is sent at once, and no receipts are.
     pub sdk: Option<Box<SdkTimers>>,
+    /// From the next attention report until the end of the reports.
+    pub(super) attention_us: Range<u64>,
     /// The longest delay before a reconnect or a retry, unless the node asks for more.
     pub backoff_max: Duration,
 }
@@ -107,6 +110,7 @@ pub(super) struct PendingRequest {
 #[derive(Debug)]
 pub(super) enum Query {
     Action(ActionKind, Timing),
+    Attention,
     Fill { room: usize, sent_us: u64 },
     Page { room: usize, sent_us: u64, timing: Timing },
 }
@@ -148,6 +152,7 @@ impl Core {
             catch_up: None,
             shown: None,
             sdk: None,
+            attention_us: 0..0,
             backoff_max: BACKOFF_MAX,
         }
     }
@@ -163,7 +168,7 @@ impl Core {
         let queries = self.queries.values().filter_map(|query| match *query {
             Query::Action(kind, timing) => Some((kind, timing)),
             Query::Page { timing, .. } => Some((ActionKind::Page, timing)),
-            Query::Fill { .. } => None,
+            Query::Fill { .. } | Query::Attention => None,
         });
         self.pending.values().map(|request| (request.kind, request.timing)).chain(queries)
     }
@@ -186,7 +191,8 @@ impl Core {
     pub fn due_us(&self) -> Option<u64> {
         let fills = self.rooms.iter().filter_map(|room| room.cursor.fill_at_us);
         let markers = self.sdk.as_ref().and_then(|sdk| sdk.due_us());
-        if self.can_send() { self.outbox.due_us().into_iter().chain(fills).chain(markers).min() } else { None }
+        let attention = self.attention_us.clone().next();
+        if self.can_send() { self.outbox.due_us().into_iter().chain(fills).chain(markers).chain(attention).min() } else { None }
     }
 
     /// Sends the first frame of a connection. `timing` is that of the connection attempt.
@@ -353,10 +359,15 @@ impl Core {
         self.ready && self.requested_delay.is_none()
     }
 
-    /// Sends the requests and page fetches that are due, including retries.
+    /// Sends the requests, page fetches and attention reports that are due, including retries.
     pub(crate) fn pump(&mut self, now_us: u64, fx: &mut Effects) {
         if !self.can_send() {
             return;
+        }
+        if !self.attention_us.is_empty() && self.attention_us.start <= now_us {
+            self.attention_us.start = now_us + attention::INTERVAL.as_micros() as u64;
+            let id = self.register_query(Query::Attention);
+            fx.send.push(attention::report(id, true));
         }
         for room_index in 0..self.rooms.len() {
             if self.rooms[room_index].cursor.fill_at_us.is_some_and(|at| at <= now_us) {
@@ -385,7 +396,7 @@ impl Core {
             match query {
                 Query::Action(kind, _) => accounting.tally.of_mut(kind).deferred += 1,
                 Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).deferred += 1,
-                Query::Fill { .. } => {}
+                Query::Fill { .. } | Query::Attention => {}
             }
         }
         self.record(fx, || Entry::Lost {});

@@ -425,3 +425,19 @@ fn checkpoint_reports_a_skipped_event_once() {
     fixture.disconnect();
     assert_eq!((fixture.violations().len(), fixture.accounting.ledger.last_seq(0)), (1, 4));
 }
+
+#[test]
+fn attention_is_reported_once_a_minute_during_its_period() {
+    let mut fixture = Fixture::new();
+    fixture.core.attention_us = 2_000_000..100_000_000;
+    let mut reported_at = Vec::new();
+    while let Some(due_us) = fixture.core.due_us() {
+        let mut fx = Effects::default();
+        fixture.core.pump(due_us, &mut fx);
+        let [ClientEvent::Rpc(request)] = &fx.send[..] else { panic!("sent {:?}", fx.send) };
+        fixture.receive(ServerEvent::Rpc(schema::server::RpcResponse { id: request.id, data: "{}".to_owned() }));
+        reported_at.push(due_us);
+    }
+    assert_eq!(reported_at, [2_000_000, 62_000_000]);
+    assert!(!fixture.core.awaits_response());
+}

@@ -53,6 +53,7 @@ impl Core {
             ServerEvent::Room(state) => self.on_room(&state, accounting, fx),
             ServerEvent::History(page) => self.on_page(now_us, page, accounting, fx),
             ServerEvent::Pong(pong) => self.on_query_response(pong.id, now_us, accounting),
+            ServerEvent::Rpc(response) => self.on_query_response(response.id, now_us, accounting),
             ServerEvent::Reconnect(reconnect) => {
                 self.requested_delay = Some(Duration::from_millis(reconnect.delay_ms.into()));
                 self.requested_node = reconnect.node.map(String::into_boxed_str);
@@ -292,6 +293,11 @@ impl Core {
         match query {
             Query::Action(kind, _) => accounting.tally.of_mut(kind).refused += 1,
             Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).refused += 1,
+            Query::Attention if refusal.code.is_temporary() => {}
+            Query::Attention => {
+                let description = format!("user {} cannot report attention: {}", self.number, refusal.code.text());
+                accounting.ledger.violations.add(ViolationKind::Wrong, RoomId::default(), None, description);
+            }
             Query::Fill { room: room_index, .. } => {
                 let room = &mut self.rooms[room_index];
                 room.cursor.filling = false;
