@@ -193,7 +193,7 @@ impl Startup<'_> {
         node.set_rpc_handlers_pending(true);
         node.reader().set_edit_history(config.privacy.edit_history);
         if config.store.backend == Backend::Cql {
-            node.set_append_gap_ms(config.cql.append_gap_ms);
+            node.set_append_gap_ms(0..=config.cql.append_gap_ms);
         }
         clock::compare_with_cluster(member.membership().clone(), node.clone());
         let host = features::Host::new(node.clone()).with_listing(config.listing());

@@ -47,9 +47,18 @@ const READ_RETRY_MS: u32 = 1_000;
 /// Per user. Keystrokes and ICE candidates are far more frequent than posts.
 const RPCS_PER_MINUTE: u32 = 3_000;
 const RPC_BURST: u32 = 200;
-/// A batch with several requests is dispatched from inside the runtime, which is then woken once instead of once per request. Any other is
-/// dispatched on the I/O worker. So is a batch of this size, so that admission control sees it even when the runtime is overloaded.
-const LARGE_BATCH: usize = 64;
+/// Several requests are dispatched from inside the runtime, where they share each wake-up of another thread. A single one is dispatched on
+/// the I/O worker. So is a backlog of this size, so that admission control sees it even when the runtime is overloaded.
+const BACKLOG_MAX: usize = 4_096;
+
+/// The events of one I/O worker that are not dispatched yet.
+#[derive(Default)]
+struct PendingEvents {
+    /// Invariant: if it is not empty, a task is scheduled.
+    queue: Mutex<VecDeque<WorkerEvent>>,
+    /// Locked for a whole dispatch, which keeps the order. Empty otherwise.
+    batch: Mutex<VecDeque<WorkerEvent>>,
+}
 
 struct Dispatcher {
     node: Node,
@@ -62,8 +71,8 @@ struct Dispatcher {
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
     runtime: Handle,
-    /// Per I/O worker. Invariant: a queue is dispatched under its lock, which keeps its order; a non-empty queue has a task scheduled.
-    pending: Vec<Mutex<VecDeque<WorkerEvent>>>,
+    /// Per I/O worker.
+    pending: Vec<PendingEvents>,
     hellos: Arc<HelloQueue>,
     reads: Arc<Semaphore>,
     work: WorkLimits,
@@ -90,7 +99,7 @@ pub(crate) fn event_sink(
     let tenant_of: Arc<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync> = Arc::new(move |room| known.peek_room(room));
     node.set_tenant_lookup(Arc::downgrade(&tenant_of));
     let dispatcher = Arc::new(Dispatcher {
-        pending: queues.iter().map(|_| Mutex::default()).collect(),
+        pending: queues.iter().map(|_| PendingEvents::default()).collect(),
         tenants,
         _tenant_of: tenant_of,
         node,
@@ -126,16 +135,25 @@ fn needs_runtime(event: &WorkerEvent) -> bool {
 impl Dispatcher {
     fn enqueue(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
         let Some(worker) = events.front().map(|event| usize::from(event.worker())) else { return };
-        let mut pending = self.pending[worker].lock();
-        let is_scheduled = !pending.is_empty();
-        pending.append(events);
-        if pending.len() >= LARGE_BATCH || pending.iter().filter(|event| needs_runtime(event)).count() <= 1 {
-            self.dispatch_batch(&mut pending);
+        let mut queue = self.pending[worker].queue.lock();
+        let is_scheduled = !queue.is_empty();
+        queue.append(events);
+        let is_backlog = queue.len() >= BACKLOG_MAX;
+        let is_small = !is_scheduled && queue.iter().filter(|event| needs_runtime(event)).nth(1).is_none();
+        drop(queue);
+        let batch = &self.pending[worker].batch;
+        let turn = if is_backlog { Some(batch.lock()) } else { is_small.then(|| batch.try_lock()).flatten() };
+        if let Some(mut batch) = turn {
+            self.dispatch_pending(worker, &mut batch);
         } else if !is_scheduled {
-            drop(pending);
             let this = self.clone();
-            self.runtime.spawn(async move { this.dispatch_batch(&mut this.pending[worker].lock()) });
+            self.runtime.spawn(async move { this.dispatch_pending(worker, &mut this.pending[worker].batch.lock()) });
         }
+    }
+
+    fn dispatch_pending(self: &Arc<Self>, worker: usize, batch: &mut VecDeque<WorkerEvent>) {
+        std::mem::swap(&mut *self.pending[worker].queue.lock(), batch);
+        self.dispatch_batch(batch);
     }
 
     /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.

@@ -3,7 +3,6 @@
 //! For all [`BatchListener`]s together, a commit costs one push onto a shared queue. A quiet node drains it at once. Under traffic it is
 //! drained once per `DRAIN_INTERVAL`, because the listeners' work is several times cheaper in a batch.
 
-use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -13,6 +12,8 @@ use schema::{Event, RoomId, SlotId, UserId};
 use store::locks::NodeMutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
+
+use super::append_gap::AppendGap;
 
 const DRAIN_INTERVAL: Duration = Duration::from_millis(40);
 /// Drains that may exceed that rate after a quiet period.
@@ -48,8 +49,7 @@ pub struct Commits {
     drainer: NodeMutex<Drainer>,
     queued: Notify,
     activity: Notify,
-    /// The minimum time between the starts of a slot's appends. Zero: none.
-    pub(crate) append_gap_ms: AtomicU32,
+    pub(crate) append_gap: AppendGap,
 }
 
 #[derive(Default)]

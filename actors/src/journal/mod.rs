@@ -4,7 +4,7 @@
 //!
 //! 1. **Append.** An append carries the writer's epoch, the expected head and a batch ID derived from both. The store accepts it only if
 //!    the epoch and the head match. No event is acknowledged or broadcast before that.
-//! 2. **Group commit.** One append per slot is in flight. Events submitted meanwhile form the next block. On a database, they also
+//! 2. **Group commit.** One append per slot is in flight. Events submitted meanwhile form the next block. On a busy database, they also
 //!    collect until a minimum gap since the last append has passed (`core/gap.rs`).
 //! 3. **Unknown outcomes.** An append that times out may still commit, so it is resent unchanged until the result is definite. If the store
 //!    names its batch ID as the last batch, an earlier attempt committed, even if the epoch has risen since. A higher epoch, another last
@@ -16,6 +16,7 @@
 //!
 //! The `slot` module describes how a journal passes to a new writer.
 
+mod append_gap;
 mod block;
 pub mod budget;
 mod commits;

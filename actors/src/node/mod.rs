@@ -140,9 +140,9 @@ impl Node {
         Ok(())
     }
 
-    /// Sets the minimum time between a slot's appends, for a store on which each is expensive. The default is none.
-    pub fn set_append_gap_ms(&self, gap_ms: u32) {
-        self.services.tails.commits.append_gap_ms.store(gap_ms, Ordering::Relaxed);
+    /// Sets the time between a slot's appends, from an idle store to a busy one, if each append is expensive. The default is none.
+    pub fn set_append_gap_ms(&self, gap_ms: std::ops::RangeInclusive<u32>) {
+        self.services.tails.commits.append_gap.set_range(gap_ms);
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.

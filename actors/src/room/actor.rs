@@ -3,16 +3,18 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use ractor::{Actor, ActorProcessingErr, ActorRef};
+use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
 use schema::access::ViewerBudget;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
 use schema::peer::trace::Step;
 use schema::{ErrorCode, Event, RoomId, UserId};
 use store::code_of;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
+use super::handle::{Envelope, RoomHandle};
 use super::memory::{IDLE_MIN, RoomUsage};
 use super::policy::ReviewContext;
 use super::{facts, load};
@@ -102,10 +104,28 @@ pub struct State {
     tenure: Option<u64>,
     has_moved: bool,
     has_passivated: bool,
+    /// The actor was told to stop, and handles no further message.
+    is_stopping: bool,
+    /// A message has panicked on another thread.
+    pub(super) is_broken: bool,
     next_token: u64,
     activated_at: Instant,
     last_used: Instant,
     usage: RoomUsage,
+}
+
+/// What the actor's task owns. However that ends, the state is dropped with it, which responds to the pending requests.
+pub struct Running {
+    handle: RoomHandle,
+    /// The state, until the room has loaded.
+    loading: Option<Box<State>>,
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let state = self.handle.lock().take();
+        drop(state);
+    }
 }
 
 /// A room without members and events: its task, mailbox, timer and state.
@@ -113,22 +133,38 @@ const ACTOR_BYTES: usize = 5 << 10;
 const LOAD_RETRIES_MAX: usize = 5;
 const LOAD_RETRY_DELAY: Duration = Duration::from_millis(100);
 
+impl RoomActor {
+    pub(crate) async fn start(
+        ctx: Arc<Rooms>,
+        room: RoomId,
+        activation: u16,
+        slot: Weak<dyn Submitter>,
+        supervisor: ActorCell,
+    ) -> Result<RoomHandle, SpawnErr> {
+        let (sender, mut handle) = oneshot::channel();
+        Actor::spawn_linked(None, Self, (ctx, room, activation, slot, sender), supervisor).await?;
+        Ok(handle.try_recv().expect("`pre_start` has sent the handle"))
+    }
+}
+
 impl Actor for RoomActor {
-    type Msg = RoomMessage;
-    type State = State;
-    type Arguments = (Arc<Rooms>, RoomId, u16, Weak<dyn Submitter>);
+    type Msg = Envelope;
+    type State = Running;
+    type Arguments = (Arc<Rooms>, RoomId, u16, Weak<dyn Submitter>, oneshot::Sender<RoomHandle>);
 
     async fn pre_start(
         &self,
-        myself: ActorRef<RoomMessage>,
-        (ctx, room, activation, slot): Self::Arguments,
-    ) -> Result<State, ActorProcessingErr> {
+        myself: ActorRef<Envelope>,
+        (ctx, room, activation, slot, started): Self::Arguments,
+    ) -> Result<Running, ActorProcessingErr> {
+        let handle = RoomHandle::new(myself.clone());
+        let _ = started.send(handle.clone());
         let tick_interval = (ctx.env.config.room_idle / 4).max(Duration::from_millis(50));
-        crate::tick::send_to(myself, tick_interval, || RoomMessage::Tick);
+        crate::tick::send_to(myself, tick_interval, || Envelope::Unordered(RoomMessage::Tick));
         let pending = FastMap::default();
         let last_used = Instant::now();
         let usage = ctx.memory.usage();
-        Ok(State {
+        let state = State {
             ctx,
             room,
             activation,
@@ -138,47 +174,27 @@ impl Actor for RoomActor {
             tenure: None,
             has_moved: false,
             has_passivated: false,
+            is_stopping: false,
+            is_broken: false,
             next_token: 1,
             activated_at: last_used,
             last_used,
             usage,
-        })
+        };
+        Ok(Running { handle, loading: Some(Box::new(state)) })
     }
 
-    async fn post_start(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
-        let ticket = state.ctx.reader.ticket(state.room);
-        state.tenure = ticket.map(|ticket| ticket.tenure);
-        let mut tries = 0;
-        let loaded = loop {
-            if let Some(dormant) = state.ctx.memory.dormant.take(state.room, ticket) {
-                break Some(dormant);
-            }
-            match load::load_room(&state.ctx.reader, &*state.ctx.env.records, state.room).await {
-                Ok(loaded) => break loaded,
-                Err(error) if tries >= LOAD_RETRIES_MAX => {
-                    state.ctx.reader.report_damage(state.room, &error);
-                    return Err(format!("failed to load room {}: {error}", state.room).into());
-                }
-                Err(_) => tries += 1,
-            }
-            tokio::time::sleep(LOAD_RETRY_DELAY).await;
-        };
-        let Some(loaded) = loaded else {
-            // The slot is about to send `Moved`. Until then the room makes no decisions.
-            state.has_moved = true;
-            return Ok(());
-        };
-        if loaded.head > 0 {
-            state.ctx.reader.remember_members(state.room, ticket, loaded.members.iter());
-        }
-        let core = Core::new(state.room, loaded);
-        state.core = Some(if state.ctx.env.peers.is_clustered() { core.clustered() } else { core });
-        state.usage.set(state.memory_bytes());
-        metrics().rooms_active.increment(1.0);
+    async fn post_start(&self, _: ActorRef<Envelope>, running: &mut Running) -> Result<(), ActorProcessingErr> {
+        let mut state = running.loading.take().expect("an actor starts once");
+        state.load().await?;
+        *running.handle.lock() = Some(*state);
         Ok(())
     }
 
-    async fn post_stop(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
+    async fn post_stop(&self, _: ActorRef<Envelope>, running: &mut Running) -> Result<(), ActorProcessingErr> {
+        let mut state = running.handle.lock();
+        let Some(state) = state.as_mut() else { return Ok(()) };
+        state.is_stopping = true;
         let Some(core) = state.core.take() else { return Ok(()) };
         // The slot starts the room's next actor only after this has returned.
         if let Some(tenure) = state.tenure.filter(|_| state.has_passivated) {
@@ -188,47 +204,99 @@ impl Actor for RoomActor {
         Ok(())
     }
 
-    async fn handle(&self, myself: ActorRef<RoomMessage>, message: RoomMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
-        match message {
-            RoomMessage::Requests(_) if state.has_moved => state.ctx.route_requests(state.room, message.into_local_requests()),
-            RoomMessage::End => myself.stop(None),
-            _ if state.has_moved => {}
-            RoomMessage::Requests(requests) => {
-                state.last_used = Instant::now();
-                let inputs: Vec<RoomRequest> = requests.into_iter().map(|request| state.register(request)).collect();
-                state.step(&myself, inputs.into_iter().map(Input::Request));
-                state.usage.set_roughly(state.memory_bytes());
-            }
-            RoomMessage::Applied(events) => state.step(&myself, [Input::Applied(events)]),
-            RoomMessage::Fetched { token, fact: Ok(fact) } => state.step(&myself, [Input::Fetched { token, fact }]),
-            RoomMessage::Fetched { token, fact: Err(code) } => state.step(&myself, [Input::FetchFailed { token, code }]),
-            RoomMessage::Dropped(code) => {
-                state.pending.drain().for_each(|(_, request)| request.responder.refuse(code, Some(RETRY_MS)));
-                myself.stop(None);
-            }
-            RoomMessage::Moved => {
-                state.hand_over();
-                state.has_moved = true;
-                // Tokens give the arrival order.
-                let mut pending: Vec<(u64, PendingRequest)> = state.pending.drain().collect();
-                pending.sort_unstable_by_key(|(token, _)| *token);
-                let resends = pending.into_iter().filter_map(|(_, request)| request.into_resend()).collect();
-                state.ctx.route_requests(state.room, resends);
-            }
-            RoomMessage::Tick => state.tick(),
-            RoomMessage::Passivate => {
-                let idle = state.core.as_ref().is_some_and(Core::is_idle);
-                if state.ctx.directory.finish_passivation(state.room, idle) {
-                    state.has_passivated = true;
-                    myself.stop(None);
-                }
-            }
-        }
+    async fn handle(&self, myself: ActorRef<Envelope>, envelope: Envelope, running: &mut Running) -> Result<(), ActorProcessingErr> {
+        let (mut state, message) = running.handle.open(envelope);
+        let state = state.as_mut().filter(|state| !state.is_broken).ok_or("the room panicked while it handled a message")?;
+        // Stays set after a panic, so that no caller uses the state before the actor has ended.
+        state.is_broken = true;
+        state.handle(&myself, message);
+        state.is_broken = false;
         Ok(())
     }
 }
 
 impl State {
+    /// Whether a message may be handled outside the actor's task.
+    pub(super) fn is_serving(&self) -> bool {
+        !self.has_moved && !self.is_stopping && !self.is_broken
+    }
+
+    async fn load(&mut self) -> Result<(), ActorProcessingErr> {
+        let ticket = self.ctx.reader.ticket(self.room);
+        self.tenure = ticket.map(|ticket| ticket.tenure);
+        let mut tries = 0;
+        let loaded = loop {
+            if let Some(dormant) = self.ctx.memory.dormant.take(self.room, ticket) {
+                break Some(dormant);
+            }
+            match load::load_room(&self.ctx.reader, &*self.ctx.env.records, self.room).await {
+                Ok(loaded) => break loaded,
+                Err(error) if tries >= LOAD_RETRIES_MAX => {
+                    self.ctx.reader.report_damage(self.room, &error);
+                    return Err(format!("failed to load room {}: {error}", self.room).into());
+                }
+                Err(_) => tries += 1,
+            }
+            tokio::time::sleep(LOAD_RETRY_DELAY).await;
+        };
+        let Some(loaded) = loaded else {
+            // The slot is about to send `Moved`. Until then the room makes no decisions.
+            self.has_moved = true;
+            return Ok(());
+        };
+        if loaded.head > 0 {
+            self.ctx.reader.remember_members(self.room, ticket, loaded.members.iter());
+        }
+        let core = Core::new(self.room, loaded);
+        self.core = Some(if self.ctx.env.peers.is_clustered() { core.clustered() } else { core });
+        self.usage.set(self.memory_bytes());
+        metrics().rooms_active.increment(1.0);
+        Ok(())
+    }
+
+    pub(super) fn handle(&mut self, myself: &ActorRef<Envelope>, message: RoomMessage) {
+        match message {
+            RoomMessage::Requests(_) if self.has_moved => self.ctx.route_requests(self.room, message.into_local_requests()),
+            RoomMessage::End => self.stop(myself),
+            _ if self.has_moved => {}
+            RoomMessage::Requests(requests) => {
+                self.last_used = Instant::now();
+                let inputs: Vec<RoomRequest> = requests.into_iter().map(|request| self.register(request)).collect();
+                self.step(myself, inputs.into_iter().map(Input::Request));
+                self.usage.set_roughly(self.memory_bytes());
+            }
+            RoomMessage::Applied(events) => self.step(myself, [Input::Applied(events)]),
+            RoomMessage::Fetched { token, fact: Ok(fact) } => self.step(myself, [Input::Fetched { token, fact }]),
+            RoomMessage::Fetched { token, fact: Err(code) } => self.step(myself, [Input::FetchFailed { token, code }]),
+            RoomMessage::Dropped(code) => {
+                self.pending.drain().for_each(|(_, request)| request.responder.refuse(code, Some(RETRY_MS)));
+                self.stop(myself);
+            }
+            RoomMessage::Moved => {
+                self.hand_over();
+                self.has_moved = true;
+                // Tokens give the arrival order.
+                let mut pending: Vec<(u64, PendingRequest)> = self.pending.drain().collect();
+                pending.sort_unstable_by_key(|(token, _)| *token);
+                let resends = pending.into_iter().filter_map(|(_, request)| request.into_resend()).collect();
+                self.ctx.route_requests(self.room, resends);
+            }
+            RoomMessage::Tick => self.tick(),
+            RoomMessage::Passivate => {
+                let idle = self.core.as_ref().is_some_and(Core::is_idle);
+                if self.ctx.directory.finish_passivation(self.room, idle) {
+                    self.has_passivated = true;
+                    self.stop(myself);
+                }
+            }
+        }
+    }
+
+    fn stop(&mut self, myself: &ActorRef<Envelope>) {
+        self.is_stopping = true;
+        myself.stop(None);
+    }
+
     fn tick(&mut self) {
         let Some(core) = &mut self.core else { return };
         let mut idle_max = self.ctx.env.config.room_idle;
@@ -266,7 +334,7 @@ impl State {
     }
 
     /// Runs the inputs through the core and batches the effects: admitted events to the slot, responses and events to the I/O workers.
-    fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
+    fn step(&mut self, myself: &ActorRef<Envelope>, inputs: impl IntoIterator<Item = Input>) {
         debug_assert!(!self.has_moved, "a room that was handed over makes no decisions");
         let mut effects = Vec::new();
         let mut admitted = Vec::new();
@@ -323,13 +391,13 @@ impl State {
         }
     }
 
-    fn fetch_fact(&self, myself: &ActorRef<RoomMessage>, token: u64, need: Need) {
+    fn fetch_fact(&self, myself: &ActorRef<Envelope>, token: u64, need: Need) {
         let ctx = self.ctx.clone();
         let room = self.room;
         let myself = myself.clone();
         tokio::spawn(async move {
             let fact = facts::fetch_fact(&ctx.reader, &*ctx.env.records, room, need).await.map_err(code_of);
-            let _ = myself.cast(RoomMessage::Fetched { token, fact });
+            let _ = myself.cast(Envelope::Unordered(RoomMessage::Fetched { token, fact }));
         });
     }
 }
@@ -343,10 +411,10 @@ fn budget_at(reader: &Reader, room: RoomId, seq: u64) -> Result<Option<ViewerBud
 }
 
 /// Runs the future that a request waits for, and tells the room when it has completed.
-fn spawn_load(load: Load, token: u64, room: &ActorRef<RoomMessage>) {
+fn spawn_load(load: Load, token: u64, room: &ActorRef<Envelope>) {
     let room = room.clone();
     tokio::spawn(async move {
         let fact = load.await.map(|()| Fact::PolicyReady);
-        let _ = room.cast(RoomMessage::Fetched { token, fact });
+        let _ = room.cast(Envelope::Unordered(RoomMessage::Fetched { token, fact }));
     });
 }

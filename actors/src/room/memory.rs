@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::dormant::DormantRooms;
 use super::recent::AGE_MS;
 use super::{RoomMessage, Rooms};
+use crate::routing::directory::Mailbox;
 
 const AGE_MIN: Duration = Duration::from_millis(AGE_MS);
 /// Loading a room costs more than keeping it for this long.
@@ -102,7 +103,7 @@ impl Rooms {
         tokio::spawn(async move {
             for group in actors.chunks(SWEEP_GROUP) {
                 for actor in group {
-                    let _ = actor.cast(RoomMessage::Tick);
+                    actor.send(RoomMessage::Tick);
                 }
                 tokio::time::sleep(SWEEP_PAUSE).await;
             }

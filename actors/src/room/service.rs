@@ -16,7 +16,7 @@ use crate::room::forward::Forwards;
 use crate::room::memory::RoomMemory;
 use crate::room::policy::Policy;
 use crate::room::reply::Responder;
-use crate::room::{Request, RoomMessage};
+use crate::room::{Request, RoomHandle, RoomMessage};
 use crate::routing::directory::{Directory, SendOutcome};
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
@@ -27,7 +27,7 @@ pub struct Rooms {
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     pub sessions: Arc<Sessions>,
-    pub directory: Directory<RoomId, RoomMessage>,
+    pub(crate) directory: Directory<RoomId, RoomHandle>,
     pub forwards: Forwards,
     pub admission: Admission,
     pub(crate) full_disk: FullDisk,
@@ -68,8 +68,13 @@ impl Rooms {
         }
     }
 
-    /// Sends a message to the room's local actor. For a passive room, the directory queues the message and the slot actor starts the room.
+    /// Passes `Requests` or `Applied` to the room's local actor. For a passive room, the directory queues the message and the slot actor starts the room.
     pub(crate) fn send_to_room(&self, room: RoomId, message: RoomMessage) {
+        if let Some(handle) = self.directory.active(room)
+            && let Some(turn) = handle.try_turn()
+        {
+            return turn.handle(message);
+        }
         if self.directory.send(room, message) == SendOutcome::Wake {
             let _ = self.env.router.slot(self.reader.slot(room)).cast(SlotMessage::WakeRoom(room));
         }

@@ -1,6 +1,6 @@
 //! Tracks this node's virtual actors of one kind: active, activating or passivating. A passive actor has no entry.
 //!
-//! Every message passes through here under its shard's lock, so none is reordered or lost between two activations. Messages that arrive
+//! Every queued message passes through here under its shard's lock, so none is reordered or lost between two activations. Messages that arrive
 //! during activation or passivation are queued and delivered in order.
 
 use std::collections::HashMap;
@@ -19,16 +19,37 @@ pub(crate) fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V, impl Bui
     }
 }
 
-pub struct Directory<K, M> {
-    shards: Vec<Mutex<FastMap<K, Entry<M>>>>,
+/// The address of an active actor.
+pub trait Mailbox: Clone {
+    type Message;
+
+    /// Queues the message. A dead actor's supervisor is about to be notified; its messages are dropped, which responds to them.
+    fn send(&self, message: Self::Message);
+    fn id(&self) -> ActorId;
 }
 
-enum Entry<M> {
-    Active(ActorRef<M>),
+impl<M: Message> Mailbox for ActorRef<M> {
+    type Message = M;
+
+    fn send(&self, message: M) {
+        let _ = self.cast(message);
+    }
+
+    fn id(&self) -> ActorId {
+        self.get_id()
+    }
+}
+
+pub struct Directory<K, A: Mailbox> {
+    shards: Vec<Mutex<FastMap<K, Entry<A>>>>,
+}
+
+enum Entry<A: Mailbox> {
+    Active(A),
     /// Activation was requested. Holds the actor's first messages.
-    Activating(Vec<M>),
+    Activating(Vec<A::Message>),
     /// The actor was asked to passivate. Holds the messages that arrived since.
-    Passivating(ActorRef<M>, Vec<M>),
+    Passivating(A, Vec<A::Message>),
 }
 
 /// What the caller of `send` must do next.
@@ -39,11 +60,11 @@ pub enum SendOutcome {
     Wake,
 }
 
-impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
+impl<K: Eq + Hash + Copy + AsRef<[u8]>, M, A: Mailbox<Message = M>> Directory<K, A> {
     pub(crate) fn new() -> Self {
         Self { shards: (0..SHARDS).map(|_| Mutex::default()).collect() }
     }
-    fn shard(&self, key: K) -> &Mutex<FastMap<K, Entry<M>>> {
+    fn shard(&self, key: K) -> &Mutex<FastMap<K, Entry<A>>> {
         let id = key.as_ref();
         &self.shards[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS]
     }
@@ -51,8 +72,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     pub fn send(&self, key: K, message: M) -> SendOutcome {
         let mut shard = self.shard(key).lock();
         match shard.get_mut(&key) {
-            // A dead actor's supervisor is about to be notified. Its messages are dropped, which responds to them.
-            Some(Entry::Active(actor)) => drop(actor.cast(message)),
+            Some(Entry::Active(actor)) => actor.send(message),
             Some(Entry::Activating(queue) | Entry::Passivating(_, queue)) => queue.push(message),
             None => {
                 shard.insert(key, Entry::Activating(vec![message]));
@@ -66,22 +86,30 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     pub(crate) fn send_if_active(&self, key: K, message: M) -> bool {
         let mut shard = self.shard(key).lock();
         match shard.get_mut(&key) {
-            Some(Entry::Active(actor)) => drop(actor.cast(message)),
+            Some(Entry::Active(actor)) => actor.send(message),
             Some(Entry::Activating(queue) | Entry::Passivating(_, queue)) => queue.push(message),
             None => return false,
         }
         true
     }
 
+    /// The actor, unless it is passive, activating or passivating. A caller that uses it must be able to tell that it has stopped since.
+    pub(crate) fn active(&self, key: K) -> Option<A> {
+        match self.shard(key).lock().get(&key) {
+            Some(Entry::Active(actor)) => Some(actor.clone()),
+            _ => None,
+        }
+    }
+
     pub(crate) fn is_passive(&self, key: K) -> bool {
         !self.shard(key).lock().contains_key(&key)
     }
 
-    pub(crate) fn finish_activation(&self, key: K, actor: ActorRef<M>) {
+    pub(crate) fn finish_activation(&self, key: K, actor: A) {
         let mut shard = self.shard(key).lock();
         if let Some(Entry::Activating(queue)) = shard.get_mut(&key) {
             for message in std::mem::take(queue) {
-                let _ = actor.cast(message);
+                actor.send(message);
             }
             shard.insert(key, Entry::Active(actor));
         }
@@ -92,7 +120,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
         let mut shard = self.shard(key).lock();
         if let Some(Entry::Active(actor)) = shard.get(&key) {
             let actor = actor.clone();
-            let _ = actor.cast(last);
+            actor.send(last);
             shard.insert(key, Entry::Passivating(actor, Vec::new()));
         }
     }
@@ -108,7 +136,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
         }
         let actor = actor.clone();
         for message in std::mem::take(queue) {
-            let _ = actor.cast(message);
+            actor.send(message);
         }
         shard.insert(key, Entry::Active(actor));
         false
@@ -125,7 +153,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     /// Whether the entry still belongs to this actor rather than a successor.
     pub fn is_current(&self, key: K, actor: ActorId) -> bool {
         match self.shard(key).lock().get(&key) {
-            Some(Entry::Active(current) | Entry::Passivating(current, _)) => current.get_id() == actor,
+            Some(Entry::Active(current) | Entry::Passivating(current, _)) => current.id() == actor,
             _ => false,
         }
     }
@@ -138,13 +166,13 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
             let removed = shard.extract_if(|key, _| filter(key)).collect::<Vec<_>>();
             shrink_if_sparse(&mut shard);
             drop(shard);
-            let has_mail = |entry: &Entry<M>| matches!(entry, Entry::Activating(queue) | Entry::Passivating(_, queue) if !queue.is_empty());
+            let has_mail = |entry: &Entry<A>| matches!(entry, Entry::Activating(queue) | Entry::Passivating(_, queue) if !queue.is_empty());
             keys.extend(removed.iter().filter(|(_, entry)| has_mail(entry)).map(|(key, _)| *key));
         }
         keys
     }
 
-    pub(crate) fn for_each_active(&self, mut visit: impl FnMut(K, &ActorRef<M>)) {
+    pub(crate) fn for_each_active(&self, mut visit: impl FnMut(K, &A)) {
         for shard in &self.shards {
             for (key, entry) in shard.lock().iter() {
                 if let Entry::Active(actor) = entry {

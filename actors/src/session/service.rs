@@ -31,7 +31,7 @@ pub struct Sessions {
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
     pub delivery: Arc<Delivery>,
-    pub directory: Directory<UserId, SessionMessage>,
+    pub directory: Directory<UserId, ractor::ActorRef<SessionMessage>>,
     /// The snapshots of passive sessions.
     pub snapshots: SessionCache,
     /// The writes that continue without their sessions' actors.

@@ -53,7 +53,7 @@ async fn a_handover_does_not_wait_for_the_append_gap_and_commits_its_posts_once(
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
     let gap_ms = 60_000;
     let gap = Duration::from_millis(gap_ms.into());
-    cluster.nodes.iter().for_each(|node| node.node.set_append_gap_ms(gap_ms));
+    cluster.nodes.iter().for_each(|node| node.node.set_append_gap_ms(gap_ms..=gap_ms));
     let started = tokio::time::Instant::now();
     cluster.node(1).post(ada, room, 1, "starts the gap").await.unwrap();
     let mut waiting = cluster.node(2).submit(bob, header(room, 2), post("waits"));

@@ -49,7 +49,7 @@ async fn batched_requests_become_one_block_and_one_batch_after_their_responses()
 async fn posts_within_the_append_gap_share_a_block_and_a_lone_post_does_not_wait() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2), user(3)]).await;
-    fixture.node.set_append_gap_ms(50);
+    fixture.node.set_append_gap_ms(50..=50);
     let before = blocks(&fixture).await;
     let started = Instant::now();
     fixture.post(user(1), room, 1, "first").await.unwrap();

@@ -25,7 +25,7 @@ pub struct Cql {
     pub tls_ca: PathBuf,
     /// Run on a Cassandra whose commit log or Paxos settings can lose acknowledged messages, or cannot be read.
     pub accept_data_loss: bool,
-    /// Minimum time between the starts of a slot's journal appends, up to 250. Zero turns the gap off.
+    /// The time between the starts of a slot's journal appends while the database is busy, up to 250. Zero turns the gap off.
     ///
     /// Posts that arrive within the gap share one lightweight transaction, and wait for at most this long. A post to a quiet slot, a full
     /// block and a user who has the slot to themselves do not wait.

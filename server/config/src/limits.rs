@@ -52,10 +52,9 @@ pub struct Limits {
     pub message_ms: u32,
     /// Bytes read from one connection before serving the next.
     pub read_bytes_per_turn_max: usize,
-    /// How long a busy I/O worker lets requests gather between reads, in microseconds. It saves CPU and adds up to this much latency.
+    /// The longest that an I/O worker lets requests gather between reads, in microseconds.
     ///
-    /// It applies only while about 500 or more connections of the worker send per second, or answer a sweep of heartbeats.
-    /// 0 turns it off.
+    /// The wait grows with the load, and there is none while the node has CPU time to spare. 0 turns it off.
     pub read_window_us: u32,
     /// Requests in flight per connection. At the limit, reading pauses (TCP backpressure).
     pub requests_in_flight_max: u8,
@@ -84,7 +83,8 @@ pub struct Limits {
     pub coalesce_bytes_max: usize,
     /// Deliveries in a large room before the I/O worker reads again.
     pub slice_members: usize,
-    /// Longest time between two writes to the connections of a busy room. Smaller rooms use shorter ticks. 0 turns ticks off.
+    /// The longest that output waits so that several frames share a write: in a large busy room, or for at most 150 ms on a busy node. 0
+    /// turns both off.
     pub tick_ms: u32,
 
     /// Memory limit of the process, from which the budget for caches and buffers is derived. 0: that of the container or machine.
@@ -125,7 +125,7 @@ impl Default for Limits {
             fragments_max: 64,
             message_ms: 30_000,
             read_bytes_per_turn_max: 128 * 1024,
-            read_window_us: 4_000,
+            read_window_us: 20_000,
             requests_in_flight_max: 16,
             user_events_per_minute: 120,
             user_events_burst: 20,

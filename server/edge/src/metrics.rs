@@ -23,6 +23,7 @@ pub(crate) struct WorkerMetrics {
     pub rooms: Gauge,
     pub viewers: Gauge,
     pub ticks: Counter,
+    pub write_delay_seconds: Gauge,
     pub moves: Counter,
     pub refused_anonymous: Counter,
     pub iteration_seconds: Histogram,
@@ -85,6 +86,10 @@ impl WorkerMetrics {
             ticks: counter!(
                 description: "Times the events of a busy room were written together after a tick.",
                 "hubbub_edge_ticks_total", "lot" => worker.clone()
+            ),
+            write_delay_seconds: gauge!(
+                description: "How long a busy I/O worker holds output back to save writes. Near 0.15, the node is at its capacity.",
+                "hubbub_edge_write_delay_seconds", "lot" => worker.clone()
             ),
             moves: counter!(
                 description: "Idle clients asked to reconnect because the node held more than its share of the connections.",

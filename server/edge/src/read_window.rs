@@ -5,18 +5,18 @@
 
 /// Senders are counted over this period.
 const PERIOD_US: u64 = 100_000;
-/// At this many per period, a window of 4 ms gathers about two more requests.
+/// With fewer senders in a period, a window gathers too little.
 const SENDERS_MIN: u32 = 48;
-/// A read this large is cheap per request, and a pause would limit throughput.
-const FULL_BATCH: usize = 64;
 /// The answers to a sweep of heartbeats are spread over the clients' round-trip times.
 const SWEEP_US: u64 = 1_000_000;
+/// The window for those answers, for which no client waits.
+const SWEEP_WINDOW_US: u64 = 4_000;
 const WORD_BITS: usize = u64::BITS as usize;
 const WORDS: usize = 8;
 
 #[derive(Debug, Default)]
 pub(crate) struct ReadWindow {
-    window_us: u64,
+    sweep_window_us: u64,
     period: u64,
     /// A bit per connection that sent in this period. Connections may share a bit.
     senders: [u64; WORDS],
@@ -29,9 +29,13 @@ pub(crate) struct ReadWindow {
 }
 
 impl ReadWindow {
-    /// A window of 0 never pauses.
-    pub fn new(window_us: u32) -> Self {
-        Self { window_us: window_us.into(), ..Self::default() }
+    /// With a longest window of 0, it never pauses for the answers to heartbeats.
+    pub fn new(window_max_us: u32) -> Self {
+        Self { sweep_window_us: SWEEP_WINDOW_US.min(window_max_us.into()), ..Self::default() }
+    }
+
+    pub fn has_many_senders(&self) -> bool {
+        self.previous_senders >= SENDERS_MIN
     }
 
     pub fn received(&mut self, connection: u32) {
@@ -52,8 +56,8 @@ impl ReadWindow {
     }
 
     /// Ends a read that began at `now_us`, and returns the earliest time of the next one if it should wait. That time is a multiple
-    /// of the window, so that workers with the same clock read together.
-    pub fn next_read_us(&mut self, now_us: u64) -> Option<u64> {
+    /// of the window, so that workers with the same clock read together. `window_us` is the one that the load calls for.
+    pub fn next_read_us(&mut self, now_us: u64, window_us: u64) -> Option<u64> {
         let period = now_us / PERIOD_US;
         if period != self.period {
             let senders = std::mem::take(&mut self.senders).iter().map(|word| word.count_ones()).sum();
@@ -61,10 +65,11 @@ impl ReadWindow {
             self.period = period;
         }
         let messages = std::mem::take(&mut self.messages);
-        let expects_requests = messages > 0 && self.previous_senders >= SENDERS_MIN;
+        let expects_requests = messages > 0 && self.has_many_senders();
         let expects_answers = std::mem::take(&mut self.has_answer) && now_us < self.sweep_ends_us;
-        let should_wait = self.window_us > 0 && messages < FULL_BATCH && (expects_requests || expects_answers);
-        should_wait.then(|| (now_us / self.window_us + 1) * self.window_us)
+        let for_requests_us = if expects_requests { window_us } else { 0 };
+        let window_us = if expects_answers { for_requests_us.max(self.sweep_window_us) } else { for_requests_us };
+        (window_us > 0).then(|| (now_us / window_us + 1) * window_us)
     }
 }
 
@@ -77,14 +82,14 @@ mod tests {
         let mut window = ReadWindow::new(window_us);
         for number in 0..200 {
             window.received(number % connections);
-            assert_eq!(window.next_read_us(u64::from(number) * 500), None);
+            assert_eq!(window.next_read_us(u64::from(number) * 500, window_us.into()), None);
         }
         window
     }
 
     fn read(window: &mut ReadWindow, messages: u32, now_us: u64) -> Option<u64> {
         (0..messages).for_each(|connection| window.received(connection));
-        window.next_read_us(now_us)
+        window.next_read_us(now_us, window.sweep_window_us)
     }
 
     #[test]
@@ -100,10 +105,11 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_or_a_full_read_is_not_followed_by_a_pause() {
+    fn no_pause_follows_an_empty_read_or_one_with_time_to_spare() {
         let mut window = after_a_period(2_000, 200);
         assert_eq!(read(&mut window, 0, 100_300), None);
-        assert_eq!(read(&mut window, 64, 100_400), None);
+        window.received(0);
+        assert_eq!(window.next_read_us(100_400, 0), None);
     }
 
     #[test]
@@ -118,7 +124,7 @@ mod tests {
             window.sent_heartbeats(heartbeats, 0);
             assert_eq!(read(&mut window, 1, 5_000), None);
             window.answered();
-            assert_eq!(window.next_read_us(now_us), expected);
+            assert_eq!(window.next_read_us(now_us, 0), expected);
         }
     }
 

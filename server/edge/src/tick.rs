@@ -8,12 +8,13 @@ use schema::timing::RateLimiter;
 pub const CONNECTIONS_MIN: usize = 32;
 /// About twice the cost of a socket write, so that one room uses at most about half of its worker's time.
 const MICROS_PER_CONNECTION: u64 = 16;
-const TICK_MS_MIN: u64 = 20;
+/// From this many connections, a tick is long enough that the room's writes are not held back as well.
+pub const LARGE_ROOM: usize = 2_048;
 const BURST: u64 = 4;
 
 /// The time between two writes of a busy room with this many connections, or `None` if the room is not paced.
 pub fn tick_ms(connections: usize, tick_ms_max: u32) -> Option<u64> {
-    let tick_ms = (connections as u64 * MICROS_PER_CONNECTION / 1_000).max(TICK_MS_MIN).min(tick_ms_max.into());
+    let tick_ms = (connections as u64 * MICROS_PER_CONNECTION / 1_000).max(1).min(tick_ms_max.into());
     (connections >= CONNECTIONS_MIN && tick_ms > 0).then_some(tick_ms)
 }
 
@@ -65,7 +66,7 @@ mod tests {
 
     #[test]
     fn tick_grows_with_the_room_up_to_the_limit() {
-        assert_eq!([31, 32, 5_000, 100_000].map(|connections| tick_ms(connections, 250)), [None, Some(20), Some(80), Some(250)]);
+        assert_eq!([31, 32, 5_000, 100_000].map(|connections| tick_ms(connections, 250)), [None, Some(1), Some(80), Some(250)]);
         assert_eq!(tick_ms(5_000, 0), None);
     }
 }

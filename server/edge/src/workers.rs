@@ -17,6 +17,7 @@ use hubbub_telemetry::logs::RequestId;
 use mio::Poll;
 use parking_lot::Mutex;
 use schema::wire::Format;
+use tokio::runtime::{Handle, RuntimeMetrics};
 
 use super::WorkerEventSink;
 use super::addresses::{AddressPermit, Addresses, SocketKind};
@@ -67,6 +68,8 @@ pub(super) struct Shared {
     pub addresses: Arc<Addresses>,
     pub queues: Vec<WorkerQueue>,
     pub sink: WorkerEventSink,
+    /// Absent if the workers were started outside a runtime.
+    pub runtime: Option<RuntimeMetrics>,
     pub started: Instant,
     pub stopping: AtomicBool,
     pub connections: AtomicUsize,
@@ -224,6 +227,7 @@ impl Prepared {
             mode,
             queues,
             sink,
+            runtime: Handle::try_current().ok().map(|runtime| runtime.metrics()),
             started: Instant::now(),
             stopping: AtomicBool::new(false),
             connections: AtomicUsize::new(0),

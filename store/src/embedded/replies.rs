@@ -6,6 +6,9 @@ use tokio::sync::oneshot;
 use crate::op::Done;
 use crate::{AppendCallback, Error};
 
+/// A callback acknowledges and broadcasts its events, so a large commit is spread over the runtime's threads.
+const COMPLETIONS_PER_TASK: usize = 128;
+
 /// Where a job's result goes. If it is dropped without one, because the writer died, the caller gets `Unknown`.
 pub struct Reply {
     caller: Option<Caller>,
@@ -56,17 +59,21 @@ pub(crate) fn no_response() -> Error {
     Error::Unknown("the store stopped before responding".into())
 }
 
-/// One task serves all callers on a runtime. Waking each from the writer's thread would cost a thread switch.
+/// One task serves many callers on a runtime. Waking each from the writer's thread would cost a thread switch.
 pub fn send(mut completions: Vec<Completion>) {
     while let Some((first, _)) = completions.first() {
         let runtime = first.runtime.clone().filter(|_| completions.len() > 1 || first.is_callback());
         let id = first.runtime.as_ref().map(Handle::id);
         let others = completions.extract_if(.., |(reply, _)| reply.runtime.as_ref().map(Handle::id) != id).collect();
         let own = std::mem::replace(&mut completions, others);
-        let send_all = move || own.into_iter().for_each(|(reply, result)| reply.send(result));
-        match runtime {
-            Some(runtime) => drop(runtime.spawn(async move { send_all() })),
-            None => send_all(),
+        let mut own = own.into_iter();
+        while own.len() > 0 {
+            let part: Vec<Completion> = own.by_ref().take(COMPLETIONS_PER_TASK).collect();
+            let send_part = move || part.into_iter().for_each(|(reply, result)| reply.send(result));
+            match &runtime {
+                Some(runtime) => drop(runtime.spawn(async move { send_part() })),
+                None => send_part(),
+            }
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::delivery::worker_queue::{WorkerCommand, WorkerQueue};
 use crate::journal::SlotMessage;
 use crate::journal::core::Input;
 use crate::room::RoomMessage;
+use crate::routing::directory::Mailbox;
 use crate::{CommitListener, Config, Destination, Node, Submission};
 
 async fn node(store: &SimStore) -> Node {
@@ -138,7 +139,7 @@ async fn events_submitted_by_a_failed_room_are_not_journaled() {
     let room = create_group(&node).await;
     let break_room = break_room(&node, room).await;
     let mut failed = None;
-    node.services.rooms.directory.for_each_active(|_, actor| failed = Some(actor.get_id()));
+    node.services.rooms.directory.for_each_active(|_, actor| failed = Some(actor.id()));
     break_room();
     while !node.services.rooms.directory.is_passive(room) {
         tokio::task::yield_now().await;

@@ -1,6 +1,5 @@
 //! Sends appends to the store, returns their results to the core, and passes committed events to the rooms.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use schema::hash::FastMap;
@@ -48,14 +47,14 @@ impl State {
 
     /// Starts the gap that follows the new append `batch`, if the node has one.
     pub(super) fn start_gap(&mut self, batch: Uuid) {
-        let gap_ms = self.ctx.tails.commits.append_gap_ms.load(Ordering::Relaxed);
+        let gap_ms = self.ctx.tails.commits.append_gap.current_ms(|| self.ctx.env.peers.uptime.elapsed_ms());
         if gap_ms == 0 {
             return;
         }
         self.core.start_gap();
         let shared = self.shared.clone();
         tokio::spawn(async move {
-            sleep_ms(gap_ms.into()).await;
+            sleep_ms(gap_ms).await;
             if let Some(shared) = shared.upgrade() {
                 shared.end_gap(batch).await;
             }
@@ -78,7 +77,7 @@ impl State {
         for_each_room(events, |room, events| {
             self.hot.count(room, events.len() as u32, now_ms);
             match self.rooms.get(&room) {
-                Some(cell) => drop(cell.send_message(RoomMessage::Applied(events))),
+                Some(handle) => handle.deliver(RoomMessage::Applied(events)),
                 // The room's actor has stopped, but its events are committed. Broadcast them here; its next activation reads them.
                 None => self.ctx.rooms.publish(room, &events),
             }
@@ -98,7 +97,9 @@ fn start_append(ctx: &Arc<SlotContext>, shared: Weak<SharedState>, activation: u
     let ctx = Arc::downgrade(ctx);
     let done = move |answer: Result<Appended, Error>| {
         let Some(ctx) = ctx.upgrade() else { return };
-        metrics().append_seconds.record(requested_at.elapsed());
+        let duration = requested_at.elapsed();
+        metrics().append_seconds.record(duration);
+        ctx.tails.commits.append_gap.record_append(duration);
         match answer {
             Ok(Appended::Applied) => ctx.tails.slot(slot).confirm(grant, requested_at),
             Err(Error::Unknown(_)) => metrics().append_unknown.increment(1),

@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
-use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SupervisionEvent};
+use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, SupervisionEvent};
 use schema::hash::FastMap;
 use schema::timing::Backoff;
 use schema::{ErrorCode, RoomId, SlotId, UserId};
@@ -21,6 +21,7 @@ use tokio::sync::{oneshot, watch};
 use crate::journal::SlotMessage;
 use crate::journal::budget::Reservation;
 use crate::journal::core::{Core, Effect, Input, TailLimits};
+use crate::room::RoomHandle;
 use crate::slot::SlotContext;
 use crate::telemetry::hot::HotRooms;
 use catch_up::CatchUp;
@@ -47,7 +48,7 @@ pub struct State {
     backoff_ms: Backoff<u64>,
     /// Held while the result of an append is processed.
     reservation: Option<Reservation>,
-    rooms: FastMap<RoomId, ActorCell>,
+    rooms: FastMap<RoomId, RoomHandle>,
     rooms_by_actor: HashMap<ActorId, RoomId>,
     sessions_by_actor: HashMap<ActorId, UserId>,
     /// Cloned into each session that is told to stop. The channel closes when the last of them has stopped.

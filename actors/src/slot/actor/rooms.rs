@@ -9,6 +9,7 @@ use super::{SlotMessage, State};
 use crate::journal::Submitter;
 use crate::journal::core::Input;
 use crate::room::RoomActor;
+use crate::routing::directory::Mailbox;
 use crate::session::SessionActor;
 
 impl State {
@@ -24,12 +25,11 @@ impl State {
             }
             self.pending_rooms.remove(&room);
             let slot: Weak<dyn Submitter> = self.shared.clone();
-            let arguments = (self.ctx.rooms.clone(), room, self.activation, slot);
-            match Box::pin(Actor::spawn_linked(None, RoomActor, arguments, myself.get_cell())).await {
-                Ok((actor, _)) => {
-                    self.rooms.insert(room, actor.get_cell());
-                    self.rooms_by_actor.insert(actor.get_id(), room);
-                    self.ctx.rooms.directory.finish_activation(room, actor);
+            match Box::pin(RoomActor::start(self.ctx.rooms.clone(), room, self.activation, slot, myself.get_cell())).await {
+                Ok(handle) => {
+                    self.rooms.insert(room, handle.clone());
+                    self.rooms_by_actor.insert(handle.id(), room);
+                    self.ctx.rooms.directory.finish_activation(room, handle);
                 }
                 Err(error) => {
                     tracing::error!(%error, "failed to start a room actor");
@@ -53,7 +53,7 @@ impl State {
     }
 
     pub(super) fn is_active(&self, room: RoomId, actor: ActorId) -> bool {
-        self.rooms.get(&room).is_some_and(|cell| cell.get_id() == actor)
+        self.rooms.get(&room).is_some_and(|handle| handle.id() == actor)
     }
 
     /// Broadcasts the events that a failed room actor had applied but not broadcast.

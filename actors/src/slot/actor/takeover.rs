@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use super::{BACKOFF_MS, SlotMessage, State, halt, sleep_ms};
 use crate::journal::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
 use crate::room::RoomMessage;
+use crate::routing::directory::Mailbox;
 use crate::session::SessionMessage;
 use crate::telemetry::metrics::metrics;
 
@@ -89,11 +90,11 @@ impl State {
     /// Stops the rooms, and routes their queued and unapplied requests to the next owner.
     fn reroute_rooms(&mut self) {
         let ctx = self.ctx.clone();
-        for (room, cell) in std::mem::take(&mut self.rooms) {
-            let _ = cell.send_message(RoomMessage::Moved);
+        for (room, handle) in std::mem::take(&mut self.rooms) {
+            handle.send(RoomMessage::Moved);
             ctx.rooms.reroute_queued(room);
             // Queued after all earlier messages.
-            let _ = cell.send_message(RoomMessage::End);
+            handle.send(RoomMessage::End);
         }
         self.rooms_by_actor.clear();
         std::mem::take(&mut self.pending_rooms).into_iter().for_each(|room| ctx.rooms.reroute_queued(room));
@@ -105,8 +106,8 @@ impl State {
         if self.ctx.env.peers.is_clustered() && self.refusal == ErrorCode::Unavailable {
             return self.reroute_rooms();
         }
-        for (room, cell) in std::mem::take(&mut self.rooms) {
-            let _ = cell.send_message(RoomMessage::Dropped(self.refusal));
+        for (room, handle) in std::mem::take(&mut self.rooms) {
+            handle.send(RoomMessage::Dropped(self.refusal));
             self.refuse(room);
         }
         self.rooms_by_actor.clear();

@@ -17,10 +17,14 @@ pub(super) struct Backlog {
 
 impl IoWorker {
     pub(super) fn report_backlog(&mut self) {
+        let overdue = self.held_overdue();
         if self.work_queue.is_empty() && self.commands.is_empty() {
-            self.backlog = Backlog::default();
+            self.backlog.since = None;
+            if overdue.is_none() {
+                self.backlog.work = 0;
+            }
         }
-        let since = self.backlog.since.filter(|_| self.backlog.work >= WORK_MIN);
-        self.commands.set_delay(since.map_or(Duration::ZERO, |since| since.elapsed()));
+        let delay = self.backlog.since.map_or(Duration::ZERO, |since| since.elapsed()) + overdue.unwrap_or_default();
+        self.commands.set_delay(if self.backlog.work >= WORK_MIN { delay } else { Duration::ZERO });
     }
 }

@@ -1,6 +1,6 @@
 //! Batches of frames that are joined once for all recipients, and the iteration's list of which connection gets which batch.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
 
 use actors::history::EncodedPage;
@@ -48,6 +48,8 @@ pub(super) struct FrameBatch {
     /// Clients of this protocol level or higher all receive the same bytes.
     level: u16,
     pub kind: Kind,
+    /// The batch has waited for a large room's tick, and is not held back again.
+    pub has_waited: Cell<bool>,
     /// The connections that a batch of room events is for. `None` means all.
     feed: Option<Feed>,
     /// By protocol level, as JSON and as MessagePack.
@@ -71,7 +73,7 @@ impl FrameBatch {
     }
     fn for_feed(events: Vec<EncodedEvent>, kind: Kind, feed: Option<Feed>) -> Rc<Self> {
         let level = events.iter().map(EncodedEvent::level).fold(1, u16::max);
-        Rc::new(Self { events, level, kind, feed, bytes: Default::default() })
+        Rc::new(Self { events, level, kind, has_waited: Cell::new(false), feed, bytes: Default::default() })
     }
     pub fn one(event: EncodedEvent, kind: Kind) -> Rc<Self> {
         Self::many(vec![event], kind)
@@ -81,7 +83,7 @@ impl FrameBatch {
     }
     /// Wraps an already encoded frame, which is the same in both formats.
     pub fn frame(bytes: Bytes, kind: Kind) -> Rc<Self> {
-        let mut batch = Self { events: Vec::new(), level: 1, kind, feed: None, bytes: Default::default() };
+        let mut batch = Self { events: Vec::new(), level: 1, kind, has_waited: Cell::new(false), feed: None, bytes: Default::default() };
         batch.bytes[0] = [bytes.clone().into(), bytes.into()];
         Rc::new(batch)
     }

@@ -88,6 +88,7 @@ impl IoWorker {
         if phase < Phase::Closing {
             self.on_closed(index, code);
         }
+        self.held.take(index);
         let entry = self.slab.at(index);
         let (bytes, frames) = outbox_size(entry);
         (entry.phase, entry.socket, entry.outbox) = (Phase::Closed, None, None);
@@ -167,6 +168,7 @@ impl IoWorker {
         self.deferred = Default::default();
         self.ready.clear();
         self.delivery = Default::default();
+        self.held = Default::default();
         self.scratch = vec![0; SCRATCH_BYTES];
         for index in 0..self.slab.index_count() {
             self.drop_socket(index, None);

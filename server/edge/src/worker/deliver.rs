@@ -56,6 +56,10 @@ impl IoWorker {
 
     /// Writes the batches directly to the socket in one call, unless earlier output is still queued.
     fn deliver<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone) -> Result<(), Overflow> {
+        if self.slab.get(index).is_some_and(|entry| entry.outbox.is_none()) && self.try_hold(index, batches.clone()) {
+            return Ok(());
+        }
+        self.release_held(index);
         let Some(entry) = self.slab.get(index) else { return Ok(()) };
         if entry.outbox.is_some() || batches.clone().any(|batch| matches!(batch.kind, Kind::Pull(_))) {
             return self.queue(index, batches);
@@ -98,7 +102,7 @@ impl IoWorker {
         written: usize,
     ) -> Result<(), Overflow> {
         let entry = self.slab.at(index);
-        let mut outbox = Box::new(Outbox::new(self.now, false));
+        let mut partial = None;
         let mut skip = written;
         let mut rest = batches;
         while skip > 0
@@ -107,18 +111,30 @@ impl IoWorker {
             let chunk = batch.chunk(entry.format, entry.level);
             match skip.checked_sub(chunk.bytes.len()) {
                 Some(left) => skip = left,
-                None => outbox.push_partial(chunk, std::mem::take(&mut skip)),
+                None => partial = Some((chunk, std::mem::take(&mut skip))),
             }
         }
-        (self.tally.outbox_bytes, self.tally.outbox_frames) =
-            (self.tally.outbox_bytes + outbox.bytes(), self.tally.outbox_frames + outbox.frames());
-        entry.outbox = Some(outbox);
-        self.schedule_check(index, self.now.after_ms(self.shared.limits.slow_ms));
+        self.open_outbox(index, partial);
         let queued = self.queue(index, rest);
+        self.continue_tls_write(index);
+        queued
+    }
+
+    /// Gives a connection whose write was incomplete an outbox, with the chunk of which only some bytes were written.
+    pub(super) fn open_outbox(&mut self, index: u32, partial: Option<(Chunk, usize)>) {
+        let mut outbox = Box::new(Outbox::new(self.now, false));
+        if let Some((chunk, written)) = partial {
+            outbox.push_partial(chunk, written);
+        }
+        self.slab.at(index).outbox = Some(outbox);
+        self.update_outbox_tally(index, (0, 0));
+        self.schedule_check(index, self.now.after_ms(self.shared.limits.slow_ms));
+    }
+
+    pub(super) fn continue_tls_write(&mut self, index: u32) {
         if tls_has_room(self.slab.at(index)) {
             self.write_outbox(index);
         }
-        queued
     }
 
     /// Pushes the batches to the outbox, which applies its limits. An overflow closes the connection.
@@ -256,7 +272,7 @@ pub(super) fn outbox_size(entry: &Entry) -> (usize, usize) {
     entry.outbox.as_ref().map_or((0, 0), |outbox| (outbox.bytes(), outbox.frames()))
 }
 
-fn transmit(entry: &mut Entry, slices: &[IoSlice<'_>]) -> io::Result<usize> {
+pub(super) fn transmit(entry: &mut Entry, slices: &[IoSlice<'_>]) -> io::Result<usize> {
     let Some(mut socket) = entry.socket.as_ref() else { return Ok(0) };
     if let Some(tls) = entry.tls.as_mut() {
         return tls.write(socket, slices);
@@ -275,10 +291,10 @@ fn tls_has_room(entry: &Entry) -> bool {
 }
 
 /// Returns whether no output is buffered in the TLS session.
-fn is_tls_flushed(entry: &Entry) -> bool {
+pub(super) fn is_tls_flushed(entry: &Entry) -> bool {
     entry.tls.as_ref().is_none_or(|tls| tls.is_flushed())
 }
 
-fn is_transient(error: &io::Error) -> bool {
+pub(super) fn is_transient(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted)
 }

@@ -14,6 +14,7 @@ use super::attention::Ephemeral;
 use super::batch::{FrameBatch, Kind};
 use super::feed::Feed;
 use crate::outbox::{Class, Pull};
+use crate::tick::LARGE_ROOM;
 
 #[derive(Default)]
 pub(super) struct FanOut {
@@ -81,6 +82,9 @@ impl IoWorker {
     /// Queues the output for up to `budget` more connections; `flush_writes` writes it. Returns whether the fan-out is complete.
     pub(super) fn fan_out_slice(&mut self, fan_out: &mut FanOut, budget: &mut usize) -> bool {
         let Some(number) = self.rooms.number(fan_out.room) else { return true };
+        if self.rooms.at(number).members.len() >= LARGE_ROOM {
+            fan_out.batches.iter().for_each(|batch| batch.has_waited.set(true));
+        }
         let durable: Vec<u32> = fan_out.batches.iter().map(|batch| self.delivery.add(batch.clone())).collect();
         let ephemeral: Vec<u32> = fan_out.ephemerals.iter().map(|ephemeral| self.delivery.add(ephemeral.batch.clone())).collect();
         let members = &self.rooms.at(number).members;

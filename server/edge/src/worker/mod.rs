@@ -17,6 +17,7 @@ mod deliver;
 mod drain;
 mod fan_out;
 mod feed;
+mod hold;
 mod large_hello;
 mod leases;
 mod member_runs;
@@ -42,8 +43,10 @@ use mio::unix::SourceFd;
 use mio::{Events, Interest, Poll, Token};
 use schema::{CloseCode, ConnectionId, RoomId};
 
+use super::coalesce::HeldWrites;
 use super::heartbeat::{Tick, Timer, Wheel};
 use super::leases::Leases;
+use super::load::Load;
 use super::metrics::WorkerMetrics;
 use super::read_window::ReadWindow;
 use super::recent::RecentRooms;
@@ -72,6 +75,10 @@ pub(super) struct IoWorker {
     /// The inbox: the queue to which the actors push commands for this worker.
     commands: WorkerQueue,
     poll: Poll,
+    load: Load,
+    /// The write delay that `load` gave at the start of this iteration.
+    write_delay_us: u64,
+    held: HeldWrites,
     read_window: ReadWindow,
     /// Sockets are not polled before this time.
     next_read: Option<Instant>,
@@ -85,6 +92,7 @@ pub(super) struct IoWorker {
     wheel: Wheel,
     now: Tick,
     now_ms: u64,
+    now_us: u64,
     /// The deadline for closing all connections, set by `WorkerCommand::Drain`.
     draining: Option<Tick>,
     /// Set until every connection has been told to reconnect.
@@ -139,6 +147,9 @@ impl IoWorker {
     pub fn new(worker_index: u16, shared: Arc<Shared>, handle: Arc<WorkerHandle>, poll: Poll) -> Self {
         let commands = shared.queues[usize::from(worker_index)].clone();
         Self {
+            load: Load::new(&shared.limits, shared.runtime.clone()),
+            write_delay_us: 0,
+            held: HeldWrites::default(),
             read_window: ReadWindow::new(shared.limits.read_window_us),
             next_read: None,
             worker_index,
@@ -155,6 +166,7 @@ impl IoWorker {
             wheel: Wheel::new(Tick(0)),
             now: Tick(0),
             now_ms: 0,
+            now_us: 0,
             draining: None,
             staggered_drain: None,
             next_move: 0,
@@ -202,11 +214,15 @@ impl IoWorker {
     /// Returns when there is work. During a read window, only the actors' commands count as work, and `events` is empty.
     fn wait(&mut self, events: &mut Events) -> std::io::Result<()> {
         let timeout = self.sleep_timeout();
-        if let Some(next_read) = self.next_read.filter(|at| Instant::now() < *at)
-            && (timeout == Some(Duration::ZERO) || self.handle.wakeup.pause(next_read))
-        {
-            events.clear();
-            return Ok(());
+        let now = Instant::now();
+        if let Some(next_read) = self.next_read.filter(|at| now < *at) {
+            let until = timeout.map_or(next_read, |timeout| next_read.min(now + timeout));
+            if until == now || self.handle.wakeup.pause(until) || until < next_read {
+                events.clear();
+                return Ok(());
+            }
+            self.next_read = None;
+            return self.handle.wakeup.poll(&mut self.poll, events, self.sleep_timeout());
         }
         self.next_read = None;
         self.handle.wakeup.poll(&mut self.poll, events, timeout)
@@ -214,7 +230,10 @@ impl IoWorker {
 
     fn run_iteration(&mut self, events: &Events) {
         let started = Instant::now();
-        self.now_ms = started.duration_since(self.shared.started).as_millis() as u64;
+        self.now_us = started.duration_since(self.shared.started).as_micros() as u64;
+        self.now_ms = self.now_us / 1_000;
+        self.load.update(self.now_us);
+        self.write_delay_us = self.load.write_delay_us();
         self.now = Tick::from_ms(self.now_ms);
         for event in events.iter().filter(|event| event.token() != WAKE) {
             let index = event.token().0 as u32;
@@ -232,7 +251,9 @@ impl IoWorker {
         for index in std::mem::take(&mut self.ready) {
             self.read(index);
         }
-        let next_read_us = self.read_window.next_read_us(started.duration_since(self.shared.started).as_micros() as u64);
+        // After a full poll, more sockets are ready.
+        let may_pause = events.iter().count() < EVENTS_MAX;
+        let next_read_us = self.read_window.next_read_us(self.now_us, self.load.read_window_us()).filter(|_| may_pause);
         self.next_read = self.next_read.or(next_read_us.map(|us| self.shared.started + Duration::from_micros(us)));
         self.flush_events();
         self.inbox_unchecked = !self.work_queue.is_empty();
@@ -245,13 +266,16 @@ impl IoWorker {
         self.drain_due();
         self.move_idle_clients();
         self.flush_writes();
+        self.write_due(self.slice());
         self.report_backlog();
         self.record_delivery_latency();
         self.reap();
         self.report_viewers();
         self.flush_events();
         self.publish_metrics();
-        self.metrics.iteration_seconds.record(started.elapsed());
+        let busy = started.elapsed();
+        self.load.record(busy);
+        self.metrics.iteration_seconds.record(busy);
     }
 
     fn sleep_timeout(&self) -> Option<Duration> {
@@ -259,10 +283,12 @@ impl IoWorker {
         if has_output || !self.ready.is_empty() || self.inbox_unchecked {
             return Some(Duration::ZERO);
         }
-        let now_ms = self.shared.started.elapsed().as_millis() as u64;
+        let now_us = self.shared.started.elapsed().as_micros() as u64;
+        let now_ms = now_us / 1_000;
         let due_ms = self.wheel.next().map(|at| (u64::from(at.0) * u64::from(Tick::MS)).saturating_sub(now_ms).max(1));
         let tick_ms = self.ticks.next_due_ms().map(|at_ms| at_ms.saturating_sub(now_ms));
-        due_ms.into_iter().chain(tick_ms).chain(self.next_drain_ms(now_ms)).min().map(Duration::from_millis)
+        let timers = due_ms.into_iter().chain(tick_ms).chain(self.next_drain_ms(now_ms));
+        timers.map(Duration::from_millis).chain(self.held_timeout(now_us)).min()
     }
 
     fn accept_new_connections(&mut self) {
@@ -308,14 +334,16 @@ impl IoWorker {
         outbox::OutboxLimits { bytes_max: self.shared.limits.outbox_bytes_max, frames_max: self.shared.limits.outbox_frames_max }
     }
 
-    /// Records the latency from the room to the socket write. Clock skew between nodes may exceed that latency.
+    /// Records the latency from the room to the socket write, in which a held write counts with its longest wait. Clock skew between nodes
+    /// may exceed that latency.
     fn record_delivery_latency(&mut self) {
         if self.delivered_event_times.is_empty() {
             return;
         }
         let now_ms = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        let held = Duration::from_micros(self.held.oldest_us().map_or(0, |since_us| self.now_us - since_us));
         for at_ms in self.delivered_event_times.drain(..) {
-            self.metrics.delivery_seconds.record(Duration::from_millis(now_ms.saturating_sub(at_ms)));
+            self.metrics.delivery_seconds.record(Duration::from_millis(now_ms.saturating_sub(at_ms)) + held);
         }
     }
 
@@ -333,6 +361,7 @@ impl IoWorker {
         add(&self.metrics.writes, &mut tally.writes);
         add(&self.metrics.ephemerals_dropped, &mut tally.ephemerals_dropped);
         add(&self.metrics.behind, &mut tally.behind);
+        self.metrics.write_delay_seconds.set(self.write_delay_us as f64 / 1e6);
         self.metrics.connections.set(self.slab.occupied());
         self.metrics.rooms.set(self.rooms.count() as f64);
         self.metrics.outbox_bytes.set(tally.outbox_bytes as f64);

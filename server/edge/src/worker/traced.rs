@@ -14,12 +14,13 @@ impl IoWorker {
         let mut waiting = 0;
         let mut users = Vec::new();
         for index in self.rooms.at(number).members.iter().map(|subscriber| subscriber.index()) {
+            let is_held = self.held.bytes_of(index) > 0;
             let entry = self.slab.at(index);
             if !entry.accepts_events() {
                 continue;
             }
             connections += 1;
-            waiting += u32::from(entry.outbox.as_ref().is_some_and(|outbox| outbox.has_bytes()));
+            waiting += u32::from(is_held || entry.outbox.as_ref().is_some_and(|outbox| outbox.has_bytes()));
             if users.len() < TRACED_USERS_MAX {
                 users.extend(self.slab.client(index).filter(|client| !client.is_anonymous).map(|client| client.user));
             }

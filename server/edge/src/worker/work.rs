@@ -106,8 +106,13 @@ impl IoWorker {
     /// Processes one slice of the work queue.
     pub(super) fn process_work(&mut self) {
         self.continue_background();
-        let slice = self.shared.limits.slice_members.max(1) + WORK_PER_MESSAGE * self.tally.messages_in as usize;
+        let slice = self.slice();
         self.backlog.work += slice - self.process_slice(slice);
+    }
+
+    /// The responses and deliveries that this iteration may make.
+    pub(super) fn slice(&self) -> usize {
+        self.shared.limits.slice_members.max(1) + WORK_PER_MESSAGE * self.tally.messages_in as usize
     }
 
     /// Returns the unused part of `budget`.

@@ -1,0 +1,100 @@
+//! Holds small writes back while the worker is busy, and makes them when they are due. `edge::load` decides how long that is.
+
+use std::io::IoSlice;
+use std::time::Duration;
+
+use super::IoWorker;
+use super::batch::{FrameBatch, Kind};
+use super::deliver::{is_tls_flushed, is_transient, transmit};
+use crate::outbox::{Chunk, Class};
+use crate::slab::Phase;
+
+/// A shorter wait would gather nothing, and the poll's timeout is in milliseconds.
+const DELAY_MIN_US: u64 = 2_000;
+/// The worker sleeps for at least this fraction of the delay, so that each wake-up has many writes to make.
+const WAKEUPS_PER_DELAY: u64 = 16;
+/// What a connection holds is at most this fraction of its outbox, to which the bytes move if the kernel refuses them.
+const OUTBOX_SHARE: usize = 4;
+
+impl IoWorker {
+    /// Adds the batches to the connection's held output, unless they must be written now. The connection must have no outbox.
+    pub(super) fn try_hold<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone) -> bool {
+        if self.write_delay_us < DELAY_MIN_US {
+            return false;
+        }
+        let entry = self.slab.at(index);
+        let limits = &self.shared.limits;
+        // A few clients that each wait for their last response would only be slowed down.
+        let may_hold_responses = self.read_window.has_many_senders() && !entry.draining;
+        let may_hold = |batch: &FrameBatch| match batch.kind {
+            Kind::Chunk(Class::Direct) => may_hold_responses,
+            Kind::Chunk(_) => !batch.has_waited.get(),
+            _ => false,
+        };
+        if entry.phase != Phase::Live || !batches.clone().all(may_hold) {
+            return false;
+        }
+        let bytes: usize = batches.clone().map(|batch| batch.bytes(entry.format, entry.level).len()).sum();
+        if self.held.bytes_of(index) + bytes > limits.coalesce_bytes_max.min(limits.outbox_bytes_max / OUTBOX_SHARE) {
+            return false;
+        }
+        let buffer = self.held.buffer(index, self.now_us);
+        for batch in batches {
+            buffer.extend_from_slice(batch.bytes(entry.format, entry.level));
+            self.tally.frames_out += u64::from(batch.frames(entry.level));
+        }
+        true
+    }
+
+    /// Makes up to `budget` of the writes that are due.
+    pub(super) fn write_due(&mut self, budget: usize) {
+        let since_us = self.now_us.saturating_sub(self.write_delay_us);
+        for _ in 0..budget {
+            let Some((index, bytes)) = self.held.pop(since_us) else { break };
+            self.backlog.work += 1;
+            self.write_held(index, bytes);
+        }
+        if self.write_delay_us == 0 {
+            self.held.shrink();
+        }
+    }
+
+    /// Writes the connection's held output now, because other output follows it.
+    pub(super) fn release_held(&mut self, index: u32) {
+        let bytes = self.held.take(index);
+        if !bytes.is_empty() {
+            self.write_held(index, bytes);
+        }
+    }
+
+    fn write_held(&mut self, index: u32, bytes: Vec<u8>) {
+        let Some(entry) = self.slab.get(index) else { return };
+        debug_assert!(entry.outbox.is_none(), "held output precedes an outbox");
+        self.tally.writes += 1;
+        let written = match transmit(entry, &[IoSlice::new(&bytes)]) {
+            Ok(written) => written,
+            Err(error) if is_transient(&error) => 0,
+            Err(_) => return self.drop_socket(index, None),
+        };
+        self.tally.bytes_out += written as u64;
+        if written < bytes.len() || !is_tls_flushed(entry) {
+            let rest = (written < bytes.len()).then(|| (Chunk { bytes: bytes.into(), frames: 1, class: Class::Direct }, written));
+            self.open_outbox(index, rest);
+            self.continue_tls_write(index);
+        }
+    }
+
+    /// How long the oldest held write is overdue.
+    pub(super) fn held_overdue(&self) -> Option<Duration> {
+        let due_us = self.held.oldest_us()? + self.write_delay_us;
+        self.now_us.checked_sub(due_us).map(Duration::from_micros)
+    }
+
+    /// How long the worker may sleep before it makes the next held writes.
+    pub(super) fn held_timeout(&self, now_us: u64) -> Option<Duration> {
+        let due_us = self.held.oldest_us()? + self.write_delay_us;
+        let wait_us = due_us.saturating_sub(now_us);
+        let is_due = self.held_overdue().is_some();
+        Some(Duration::from_micros(if is_due { 0 } else { wait_us.max(self.write_delay_us / WAKEUPS_PER_DELAY) }))
+    }
+}
