@@ -84,6 +84,19 @@ async fn a_search_reads_few_rows_and_finds_rare_names_and_colleagues_among_thous
 }
 
 #[tokio::test]
+async fn the_first_page_has_a_common_name_from_the_end_of_the_alphabet() {
+    let (auth, _) = indexed().await;
+    for n in 0..2_500 {
+        add(&auth, &format!("a{n}"), "").await;
+        add(&auth, &format!("pe{n:04}"), "").await;
+    }
+    let first = auth.accounts.search_page("pe", "", 2).await.unwrap();
+    let second = auth.accounts.search_page("pe", first.next.as_deref().unwrap(), 2).await.unwrap();
+    let names: Vec<String> = first.users.into_iter().chain(second.users).map(|user| user.name).collect();
+    assert_eq!(names, ["pe0000", "pe0001", "pe0002", "pe0003"]);
+}
+
+#[tokio::test]
 async fn the_index_holds_no_text_and_nothing_of_a_renamed_and_erased_user() {
     let (auth, store) = indexed().await;
     let user = add(&auth, "wombat", "Quokka Numbat").await;

@@ -314,3 +314,22 @@ fn a_stopping_node_answers_the_polls_that_it_has_forwarded() {
     edge.listener.close();
     assert_eq!(poll.join().unwrap(), 200);
 }
+
+#[test]
+fn polls_for_other_nodes_take_at_most_half_of_the_http_connections() {
+    let (holder, _) = start(Limits::default());
+    let limits = Limits { http_connections_max: 4, ..Limits::default() };
+    let (waiting, waits) = mpsc::channel();
+    let edge = TestEdge::with(limits.clone());
+    edge.listener.set_fallback(Fallback::new(Forwarder { waiting }, &[7; 32], &limits));
+    let poll = || {
+        let mut stream = Stream::open(holder.address, true);
+        stream.address = edge.address;
+        std::thread::spawn(move || stream.request("GET", 0, "").status)
+    };
+    let held = [poll(), poll()];
+    held.iter().for_each(|_| waits.recv_timeout(TIMEOUT).unwrap());
+    assert_eq!(poll().join().unwrap(), 503);
+    edge.listener.close();
+    assert_eq!(held.map(|poll| poll.join().unwrap()), [200, 200]);
+}

@@ -159,6 +159,30 @@ fn http_connection_over_the_node_limit_gets_503() {
 }
 
 #[test]
+fn last_quarter_of_the_http_connections_is_not_kept_alive() {
+    let edge = TestEdge::with(Limits { http_connections_max: 8, ..Limits::default() });
+    let get = |client: &mut Client| {
+        client.write(request(edge.address, "/hi", &[]).as_bytes());
+        let head = client.read_head();
+        (head.starts_with("HTTP/1.1 200 "), head.contains("connection: close"))
+    };
+    let mut kept = Vec::new();
+    for _ in 0..6 {
+        let mut client = Client::open(edge.address);
+        assert_eq!(get(&mut client), (true, false));
+        kept.push(client);
+    }
+    for _ in 0..10 {
+        let mut client = Client::open(edge.address);
+        assert_eq!(get(&mut client), (true, true));
+        client.read_to_end();
+        while edge.listener.http_connections() > kept.len() {
+            std::thread::yield_now();
+        }
+    }
+}
+
+#[test]
 fn flood_without_ids_gets_one_error_per_second_and_requests_one_each() {
     const FLOOD: usize = 5_000;
     let edge = TestEdge::with(Limits { user_events_burst: 1, user_events_per_minute: 1, ..Limits::default() });

@@ -11,6 +11,7 @@ mod leases;
 mod limits;
 mod listener;
 mod many_rooms;
+mod member_runs;
 mod moves;
 mod properties;
 mod read_window;

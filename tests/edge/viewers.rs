@@ -50,7 +50,7 @@ fn subscribe(edge: &TestEdge, mut client: Client, has_token: bool) -> Client {
     client
 }
 
-fn anonymous(edge: &TestEdge, has_token: bool) -> Client {
+pub(super) fn anonymous(edge: &TestEdge, has_token: bool) -> Client {
     subscribe(edge, Client::connect(edge.address, Format::Json), has_token)
 }
 

@@ -15,6 +15,7 @@ mod handover;
 mod inbox;
 mod initial_sync;
 mod limits;
+mod member_runs;
 mod ownership;
 mod page_cache;
 mod paged_store;
