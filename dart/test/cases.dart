@@ -263,8 +263,10 @@ final _cases = <String, Future<void> Function(Fixture)>{
     second
       ..reportAttention(active: true)
       ..reportAttention(active: false);
+    // Only the end of attention goes over REST.
+    await until(() => fixture.transport.methods.contains('PUT'));
     await second.pause();
-    await until(() => fixture.transport.methods.where((method) => method == 'PUT').length == 2);
+    expect(fixture.transport.methods.where((method) => method == 'PUT').length, 1);
     second.send(fixture.room, 'discarded').ignore();
     await second.signOut();
     expect([login.value, outbox.value, retries.length, second.state.name], [null, null, 0, 'closed']);

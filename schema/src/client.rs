@@ -277,7 +277,7 @@ plain! {
     /// Check the connection. Below level 5, send it when nothing else was sent for one heartbeat interval.
     Ping { id: u32 }
     /// Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
-    /// From level 5, the service `resume` of the nil room renews a resume token.
+    /// The nil room has the services `resume` (from level 5), which renews a resume token, and `attention`, which takes a `ReportAttention`.
     Rpc { id: u32, room: RoomId, service: String, data: String }
     /// View an open room without joining it. Give either `room` or `name`. As the first message, in place of `hello`, it opens an anonymous
     /// connection. Requires level 4.

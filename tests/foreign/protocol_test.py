@@ -343,6 +343,11 @@ class Socket(unittest.TestCase):
         response = ann.until("rpc")
         self.assertEqual((response["id"], json.loads(response["data"])["room"]), (request, room))
 
+    def test_attention_is_reported_over_the_socket(self):
+        ann, nil = self.device_of(self.person("ann"), 3), "00000000-0000-0000-0000-000000000000"
+        request = ann.ask("rpc", room=nil, service="attention", data=json.dumps({"active": True}))
+        self.assertEqual(ann.until("rpc"), {"id": request, "data": "{}"})
+
     def test_a_ticket_is_good_for_one_hello(self):
         ann = self.person("ann")
         ticket = ann.rest("POST", "/v1/auth/ticket", {})["ticket"]

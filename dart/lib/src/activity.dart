@@ -85,6 +85,15 @@ final class Activity {
     }
   }
 
+  /// Returns false if there is no socket, or if its node does not take the report. Release 0.6 does not.
+  Future<bool> reportActive() async {
+    try {
+      return await _socket?.call('rpc', {'room': nilId, 'service': 'attention', 'data': '{"active":true}'}) != null;
+    } on HubbubException {
+      return false;
+    }
+  }
+
   void markedRead(Json marker) {
     if (marker.seq > (_markers[marker.room]?.seq ?? 0)) _markers[marker.room] = marker;
   }

@@ -2,15 +2,17 @@
 
 import 'dart:async';
 
+import 'activity.dart';
 import 'authenticator.dart';
 import 'exception.dart';
 import 'http.dart';
 import 'scope.dart';
 
 final class Attention {
-  Attention(this._authenticator, this._scope, this._onRetry);
+  Attention(this._authenticator, this._activity, this._scope, this._onRetry);
 
   final Authenticator _authenticator;
+  final Activity _activity;
   final Scope _scope;
   final void Function(HubbubException) _onRetry;
   Completer<void> _changed = Completer();
@@ -28,10 +30,13 @@ final class Attention {
     var failures = 0;
     while (true) {
       _changed = Completer();
+      final isActive = _isActive == true;
       // The server counts a report of activity for 90 s, and one of absence for a day.
-      var delay = _isActive == true ? const Duration(minutes: 1) : const Duration(hours: 6);
+      var delay = isActive ? const Duration(minutes: 1) : const Duration(hours: 6);
       try {
-        await _authenticator.send(Request('PUT', '/v1/push/attention', json: {'active': _isActive}));
+        // The socket may be about to close when the user leaves.
+        final isReported = isActive && await _activity.reportActive();
+        if (!isReported) await _authenticator.send(Request('PUT', '/v1/push/attention', json: {'active': isActive}));
         failures = 0;
       } on HubbubException catch (error) {
         _scope.check();

@@ -69,7 +69,7 @@ class HubbubClient {
   late final Authenticator _authenticator;
   late final Session _session;
   late final Connection _connection;
-  late final _attention = Attention(_authenticator, _scope, _session.retrying);
+  late final _attention = Attention(_authenticator, _session.activity, _scope, _session.retrying);
   OwnedTransport? _ownTransport;
   Future<void>? _closing;
 

@@ -31,11 +31,17 @@ export class Tab {
   /** What the page complained of, and whom it asked besides its own node. */
   readonly complaints: string[] = [];
   readonly strangers: string[] = [];
+  private readonly awaitingAttention: (() => void)[] = [];
 
   private constructor(readonly context: BrowserContext, readonly page: Page, readonly url: string) {
     context.setDefaultTimeout(WAIT_MS);
     page.on('console', (message) => { if ((message.type() === 'error' || message.type() === 'warning') && message.text() !== WORKER_BLOCKED) this.complaints.push(message.text()); });
     page.on('pageerror', (error) => this.complaints.push(String(error)));
+    page.on('websocket', (socket) => {
+      let reportId: string | undefined;
+      socket.on('framesent', ({ payload }) => { if (payload.includes('"service":"attention"')) reportId = /"id":(\d+)/.exec(String(payload))?.[1]; });
+      socket.on('framereceived', ({ payload }) => { if (payload.includes(`{"rpc":{"id":${reportId},`)) for (const resolve of this.awaitingAttention.splice(0)) resolve(); });
+    });
     if (process.env.FRAMES) {
       page.on('websocket', (socket) => {
         socket.on('framesent', ({ payload }) => console.log(new Date().toISOString().slice(17), '>>', String(payload).slice(0, 300)));
@@ -66,6 +72,11 @@ export class Tab {
   /** For a test that simulates an outage by cutting WebSockets, which the client would otherwise get around. */
   async refuseHttpFallback(): Promise<void> {
     await this.context.route(/\/v1\/stream\?/, (route) => route.abort());
+  }
+
+  /** Resolves when the node next accepts a report, over the page's socket, that the chat is in use. */
+  nextActiveReport(): Promise<void> {
+    return new Promise((resolve) => this.awaitingAttention.push(resolve));
   }
 
   /** Another page of the same browser. */

@@ -59,4 +59,6 @@ export async function ticket(name: string, ...others: string[]): Promise<Ticket>
 }
 
 export const attentionReport = ({ tab }: Widget, active: boolean): Promise<unknown> =>
-  tab.page.waitForResponse((response) => response.ok() && response.request().postData() === JSON.stringify({ active }));
+  active
+    ? tab.nextActiveReport()
+    : tab.page.waitForResponse((response) => response.ok() && response.request().postData() === JSON.stringify({ active }));

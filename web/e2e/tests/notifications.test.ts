@@ -101,7 +101,7 @@ test('a mention offers notifications, which are grouped, clear when read, and op
 test('a page in use holds pushes back, and the inbox and the administrator show it', async () => {
   await tab.page.getByRole('link', { name: /Activity/ }).click();
   await Promise.all([
-    tab.page.waitForResponse(/push\/attention/),
+    tab.nextActiveReport(),
     tab.page.evaluate(() => Object.assign(window, { focused: true }).dispatchEvent(new Event('focus'))),
   ]);
   const { seq } = await mention('one more thing');

@@ -1,6 +1,8 @@
 // Tells the server whether the chat is in use, because it holds back pushes to the user's devices meanwhile.
 
 import type { Client } from '../client';
+import type { RequestError } from '../codes';
+import { NIL } from '../ids';
 import { isPageSeen, watchSeen } from './seen';
 
 const IDLE_MS = 120_000;
@@ -12,7 +14,23 @@ const RETRY_MS = 15_000;
 /** Sends the reports of `watchAttention` while the client is connected. Returns a function that stops it. */
 export function reportAttention(client: Client, isShown?: () => boolean): () => void {
   // Not `NotificationsApi`, which would add all its routes to the element's script.
-  const send = (active: boolean): unknown => client.auth.ask('/v1/push/attention', { method: 'PUT', body: { active }, keepalive: true });
+  const put = (active: boolean): Promise<unknown> =>
+    client.auth.ask('/v1/push/attention', { method: 'PUT', body: { active }, keepalive: true });
+  let isActive = false;
+  let leaving: Promise<unknown> | undefined;
+  const send = async (active: boolean): Promise<unknown> => {
+    isActive = active;
+    // Only a REST request outlives the page.
+    if (!active) return (leaving = put(false));
+    // The socket is faster, and must not overtake it.
+    await leaving?.catch(() => {});
+    if (!isActive) return undefined;
+    return client.rpc(NIL, 'attention', { active }).catch((error: RequestError) => {
+      if (error.code !== 'not_found') throw error;
+      // A node of release 0.6 lacks the service.
+      return isActive && put(true);
+    });
+  };
   return watchAttention((active) => client.connection.state === 'open' && send(active), isShown);
 }
 

@@ -40,7 +40,9 @@ internal class Push(private val rest: Rest, private val session: Session) {
             session.state.first { it is ConnectionState.Connected }
             val active = attention.value == true
             val waitMs = try {
-                rest.send("PUT", "/v1/push/attention", fields("active" to active).toBody())
+                // The socket may be about to close when the user leaves.
+                val isReported = active && session.reportActivity()
+                if (!isReported) rest.send("PUT", "/v1/push/attention", fields("active" to active).toBody())
                 failures = 0
                 if (active) REPEAT_ACTIVE_MS else REPEAT_INACTIVE_MS
             } catch (error: HubbubException) {

@@ -14,6 +14,7 @@ import kotlinx.coroutines.launch
 import kotlinx.serialization.json.JsonArray
 import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
+import java.util.UUID
 
 /** The lowest protocol level of a server that the client connects to. */
 private const val SERVER_LEVEL_MIN = 6
@@ -122,6 +123,17 @@ internal class Session(
             return false
         }
         return true
+    }
+
+    /** Returns false if there is no socket, or if its node does not take the report. Release 0.6 does not. */
+    suspend fun reportActivity(): Boolean {
+        val socket = live.value ?: return false
+        val body = fields("room" to UUID(0, 0).toString(), "service" to "attention", "data" to """{"active":true}""")
+        return try {
+            socket.call("rpc", body) { it.isSuccess }
+        } catch (_: HubbubException) {
+            false
+        }
     }
 
     fun typing(room: String, on: Boolean) {

@@ -69,16 +69,23 @@ internal class RestTest : ClientFixture() {
     }
 
     @Test
-    fun `attention is repeated every minute while it lasts, and its end is retried`() = runTest {
+    fun `attention is repeated over the socket, and REST takes a refused report and the end`() = runTest {
         val client = client()
         client.reportAttention(true)
         delay(1)
         socket.ready(heartbeatMs = 86_400_000)
-        delay(150_000)
+        delay(1)
+        socket.refuse("rpc", "not_found")
+        repeat(2) {
+            delay(60_100)
+            socket.receive("""{"rpc":{"id":${socket.sent("rpc").last()["id"]},"data":"{}"}}""")
+        }
+        delay(30_000)
+        assertEquals(List(3) { """{"active":true}""" }, socket.sent("rpc").map { it.text("data") })
         server.responses += problem(503, "unavailable")
         client.reportAttention(false)
         delay(300_000)
-        assertEquals(listOf("true", "true", "true", "false", "false"), server.calls.mapNotNull { it.second.text("active") })
+        assertEquals(listOf("true", "false", "false"), server.calls.mapNotNull { it.second.text("active") })
     }
 
     @Test
