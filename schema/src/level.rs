@@ -63,6 +63,7 @@ pub const NEW_STORED_KINDS: &[&str] = &[
     "record login_from_provider",
     "record notify_account_issuers",
     "record notify_account_ties",
+    "record reply_run_row",
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].

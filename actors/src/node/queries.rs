@@ -100,24 +100,36 @@ impl Node {
         Ok(schema::fold::RoomFold::of(room, events.iter().map(|event| &**event)).hash())
     }
 
+    /// The user's rooms, each with a lookup of its unread mentions. Only a list that shows those needs it.
     pub async fn rooms(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
-        self.rooms_matching(user, |_| true).await
+        self.rooms_matching(user, true, |_| true).await
+    }
+
+    /// Those of the user's rooms that `filter` accepts. `mentions` and the read marker are as the session knows them.
+    pub async fn listed_rooms(&self, user: UserId, filter: impl Fn(RoomId) -> bool) -> Result<Vec<RoomState>, ErrorCode> {
+        self.rooms_matching(user, false, filter).await
     }
 
     /// Reads no view for rooms that `filter` rejects.
-    async fn rooms_matching(&self, user: UserId, filter: impl Fn(RoomId) -> bool) -> Result<Vec<RoomState>, ErrorCode> {
+    async fn rooms_matching(
+        &self,
+        user: UserId,
+        needs_mentions: bool,
+        filter: impl Fn(RoomId) -> bool,
+    ) -> Result<Vec<RoomState>, ErrorCode> {
         let listed = self.services.sessions.rooms_of(user).await?;
         let listed = listed.into_iter().filter(|listed| filter(listed.room));
         let rooms = stream::iter(listed).map(async |entry| {
             let Some(view) = self.listed_view(entry.room).await? else { return Ok::<_, ErrorCode>(None) };
-            Ok(Some(room_state(user, &self.services.reader.with_mentions(user, entry, &view).await, &view)))
+            let entry = if needs_mentions { self.services.reader.with_mentions(user, entry, &view).await } else { entry };
+            Ok(Some(room_state(user, &entry, &view)))
         });
         rooms.buffered(CONCURRENT_VIEWS_MAX).try_filter_map(async |room| Ok(room)).try_collect().await
     }
 
     pub async fn room(&self, user: UserId, room: RoomId) -> Result<RoomState, ErrorCode> {
         self.check_member(room, user).await?;
-        self.rooms_matching(user, |candidate| candidate == room).await?.pop().ok_or(ErrorCode::NotFound)
+        self.rooms_matching(user, true, |candidate| candidate == room).await?.pop().ok_or(ErrorCode::NotFound)
     }
 
     pub async fn members(

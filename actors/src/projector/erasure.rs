@@ -18,6 +18,15 @@ const FIRST_EDITS_PAGE: usize = 16;
 const EDITS_PAGE: usize = 1_000;
 pub(crate) const REMOVALS_PER_READ: usize = 64;
 
+/// What is known about the removals before the given ones.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Earlier {
+    /// Each is applied, or is applied again after a failure. A redaction can stop at the previous one.
+    Applied,
+    /// A recovery may have restored edits that an earlier redaction had erased.
+    Unknown,
+}
+
 /// Writes the rows for the removals among `events`.
 pub async fn apply(records: &dyn Records, events: &[Event], keeps_edit_history: bool) -> Result<(), Error> {
     apply_through(records, events, keeps_edit_history, 0).await
@@ -26,7 +35,7 @@ pub async fn apply(records: &dyn Records, events: &[Event], keeps_edit_history: 
 async fn apply_through(records: &dyn Records, events: &[Event], keeps_edit_history: bool, last_seq: u64) -> Result<(), Error> {
     let removals: Vec<Arc<Event>> = events.iter().filter(|event| removes_text(event, keeps_edit_history)).cloned().map(Arc::new).collect();
     for part in removals.chunks(REMOVALS_PER_READ) {
-        write_all(records, rows_through(records, part, last_seq).await?).await?;
+        write_all(records, rows_through(records, part, last_seq, Earlier::Unknown).await?).await?;
     }
     Ok(())
 }
@@ -46,11 +55,11 @@ pub(crate) async fn erase_messages(records: &dyn Records, messages: &[Event], la
 /// A deleted message and its edits lose their bodies and keep their cmids. An edit among `removals` removes only the earlier text.
 /// The rows of earlier events must be written already.
 pub async fn rows(records: &dyn Records, removals: &[Arc<Event>]) -> Result<Vec<Write>, Error> {
-    rows_through(records, removals, 0).await
+    rows_through(records, removals, 0, Earlier::Applied).await
 }
 
 /// Edits may lie before their removal, or anywhere up to `last_seq`.
-async fn rows_through(records: &dyn Records, removals: &[Arc<Event>], last_seq: u64) -> Result<Vec<Write>, Error> {
+async fn rows_through(records: &dyn Records, removals: &[Arc<Event>], last_seq: u64, earlier: Earlier) -> Result<Vec<Write>, Error> {
     let mut targets = Vec::new();
     let mut ranges = Vec::new();
     let mut writes = Vec::new();
@@ -63,7 +72,7 @@ async fn rows_through(records: &dyn Records, removals: &[Arc<Event>], last_seq: 
     for (removal, target) in targets {
         let stamp = ERASURE_STAMP + removal.seq;
         let is_deletion = matches!(removal.body, EventBody::Delete { .. });
-        if !erase_annotations(records, removal, target, results.next().flatten(), &mut writes).await? {
+        if !erase_annotations(records, removal, target, results.next().flatten(), earlier, &mut writes).await? {
             tracing::warn!(room = %removal.room, seq = target, "a message has an unreadable annotation; finding its edits in history");
             erase_from_history(records, removal, target, removal.seq.max(last_seq + 1), &mut writes).await?;
         }
@@ -77,11 +86,11 @@ async fn rows_through(records: &dyn Records, removals: &[Arc<Event>], last_seq: 
     Ok(newest_only(writes))
 }
 
-/// The message's edits (`h`) before the removal and, for a deletion, its last pin or unpin (`p`).
+/// The message's edits (`h`) before the removal and, for a deletion, its last pin or unpin (`p`). Newest first.
 fn annotations(removal: &Event, target: u64, limit: usize) -> Range {
     let end = if matches!(removal.body, EventBody::Delete { .. }) { b"q".to_vec() } else { edit_sort(removal.seq) };
     let key = |suffix: &[u8]| Annotation::key_of(removal.room, target, suffix).sort;
-    Range::all(Annotation::partition(removal.room, target), limit).from(key(&edit_sort(0))).to(key(&end))
+    Range::all(Annotation::partition(removal.room, target), limit).from(key(&edit_sort(0))).to(key(&end)).newest_first()
 }
 
 /// Erases the message's annotations, of which `page` has the first. Returns false if any is unreadable.
@@ -90,12 +99,18 @@ async fn erase_annotations(
     removal: &Event,
     target: u64,
     mut page: Option<Vec<Row>>,
+    earlier: Earlier,
     writes: &mut Vec<Write>,
 ) -> Result<bool, Error> {
     let mut limit = FIRST_EDITS_PAGE;
     let mut are_all_readable = true;
+    let may_stop = earlier == Earlier::Applied && !matches!(removal.body, EventBody::Delete { .. });
+    let is_erased_earlier = |row: &Row| (ERASURE_STAMP..ERASURE_STAMP + removal.seq).contains(&row.stamp);
     while let Some(rows) = page {
         for row in &rows {
+            if may_stop && is_erased_earlier(row) {
+                return Ok(are_all_readable);
+            }
             match decode::<Annotation>(row) {
                 Ok(Annotation(event)) => erase_annotation(event, row.stamp, removal, writes),
                 Err(_) => are_all_readable = false,
@@ -103,7 +118,7 @@ async fn erase_annotations(
         }
         let Some(last) = rows.get(limit - 1) else { return Ok(are_all_readable) };
         limit = EDITS_PAGE;
-        let rest = annotations(removal, target, limit).from([&last.key.sort[..], &[0]].concat());
+        let rest = annotations(removal, target, limit).to(last.key.sort.clone());
         page = empty_if_damaged(records.scan(rest).await.map(Some))?;
     }
     Ok(false)

@@ -20,7 +20,7 @@ impl Notifier {
     pub async fn alert(&self, user: UserId, room: RoomId, request: RequestAlert) -> Result<Alert, RequestError> {
         let kind = request.kind.unwrap_or(AlertKind::Message);
         let subject = match kind {
-            AlertKind::Message => self.subject(room, request.seq).await?,
+            AlertKind::Message => self.subject(room, request.seq, &[user]).await?,
             AlertKind::Reminder => self.message(room, request.seq).await?.map(|(subject, _)| subject),
             AlertKind::Call => self.ringing_call(user, room, request.caller).await?,
         };

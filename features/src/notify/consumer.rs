@@ -4,23 +4,23 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use parking_lot::Mutex;
-use schema::client::Status;
 use schema::event::Message;
-use schema::{Event, EventBody, RoomId, UserId};
-use tokio::time::{Instant, sleep, timeout};
+use schema::{Event, EventBody, RoomId, UserId, mention};
+use tokio::time::{Instant, timeout};
 
-use super::decide::Subject;
 use super::dispatch::Cause;
+use super::fan_out::{CONCURRENT_MESSAGES, Post, USERS_PER_PAGE};
+use super::held::HeldMessage;
 use super::watchers::Watcher;
 use super::{Notifier, preview, send};
 use crate::feed::{Consumer, last_seq_before};
+use crate::platform::batches::in_batches;
 use crate::platform::current::added_members;
 
 pub const NAME: &str = "notify";
-const USERS_PER_PAGE: usize = 100;
-const CONCURRENT_MESSAGES: usize = 8;
+/// A message that more watchers want is left to the fan-out.
+const WATCHERS_INLINE_MAX: usize = 32;
 /// Stored outcomes make a replay harmless, so cursors are stored at most this often.
 const CURSORS_EVERY: Duration = Duration::from_secs(15);
 
@@ -31,11 +31,10 @@ pub struct Events {
     flushed_at: Mutex<Instant>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Trigger {
-    Post,
-    /// Concerns only the users that it mentions by name.
-    Edit,
+/// The work for one message that the handler does itself.
+struct Trigger {
+    cause: Cause,
+    watchers: Vec<UserId>,
 }
 
 impl Consumer for Events {
@@ -62,7 +61,7 @@ impl Consumer for Events {
     }
 
     fn can_skip(&self, event: &Event) -> bool {
-        let is_ordinary = matches!(&event.body, EventBody::Message(message) if !may_notify(message, event.user, &[]));
+        let is_ordinary = matches!(&event.body, EventBody::Message(message) if message.thread.is_none() && !may_address(message));
         is_ordinary && self.notifier.is_known_unwatched(event.room) || !self.wants(event)
     }
 
@@ -76,18 +75,31 @@ impl Consumer for Events {
         self.notifier.index_members(room, &joined).await?;
         let has_posts = events.iter().any(|event| event.body.is_message());
         let watchers = if has_posts { self.notifier.watchers.get(room.0).await? } else { Arc::default() };
-        for chunk in triggers(events, &watchers).chunks(CONCURRENT_MESSAGES) {
-            let work: Vec<_> = chunk.iter().map(|&(seq, trigger)| self.notify(room, seq, trigger, seq >= first_new, &watchers)).collect();
-            try_join_all(work).await?;
+        let (triggers, mut posts) = self.triage(room, events, first_new, &watchers);
+        let calls: Vec<_> = triggers.into_iter().map(|(seq, trigger)| self.notify(room, seq, trigger)).collect();
+        let mut notified: HashMap<u64, Vec<UserId>> = in_batches(CONCURRENT_MESSAGES, calls).await?.into_iter().collect();
+        self.notifier.record_reactions(room, events).await?;
+        for post in &mut posts {
+            post.addressed = notified.remove(&post.seq).unwrap_or_default();
         }
-        self.notifier.record_reactions(room, events).await
+        if !posts.is_empty() && !self.notifier.fan_outs.push(room, &posts) {
+            Box::pin(self.notifier.fan_out(room, &posts)).await?;
+        }
+        Ok(())
     }
 
     fn deferred(&self) -> HashMap<RoomId, u64> {
-        self.notifier.holds.held.lock().first_seqs()
+        // Read first, because a message leaves its queue only after its pushes are held.
+        let mut first_seqs = self.notifier.fan_outs.first_seqs();
+        let held = self.notifier.holds.held.lock().first_seqs();
+        for (room, seq) in held {
+            first_seqs.entry(room).and_modify(|first| *first = seq.min(*first)).or_insert(seq);
+        }
+        first_seqs
     }
 
     fn abandon(&self, rooms: &HashSet<RoomId>) {
+        self.notifier.fan_outs.remove_rooms(rooms);
         self.notifier.holds.held.lock().remove_rooms(rooms);
     }
 
@@ -107,67 +119,50 @@ impl Events {
         Self { notifier, since, flushed_at: Mutex::new(Instant::now()) }
     }
 
-    async fn notify(&self, room: RoomId, seq: u64, trigger: Trigger, is_new: bool, watchers: &[Watcher]) -> anyhow::Result<()> {
-        let cause = match trigger {
-            Trigger::Post if is_new => Cause::NewMessage,
-            Trigger::Post => Cause::Replay,
-            Trigger::Edit => Cause::Edit,
-        };
-        let Some(subject) = self.notifier.subject(room, seq).await? else { return Ok(()) };
-        let mut users: BTreeSet<UserId> = subject.mentioned.iter().copied().collect();
-        if trigger == Trigger::Post {
-            users.extend(subject.followers.iter().copied().chain(subject.quoted_author));
-            users.extend(watchers.iter().filter(|watcher| watcher.wants(subject.thread, &subject.searchable)).map(|watcher| watcher.user));
+    /// Returns the handler's own work by seq, and the messages for the fan-out. Pushes to active watchers are held at once.
+    fn triage(&self, room: RoomId, events: &[Arc<Event>], first_new: u64, watchers: &[Watcher]) -> (BTreeMap<u64, Trigger>, Vec<Post>) {
+        let mut triggers = BTreeMap::new();
+        let mut posts = Vec::new();
+        for event in events {
+            if let EventBody::Edit { target, .. } = event.body {
+                triggers.entry(target).or_insert(Trigger { cause: Cause::Edit, watchers: Vec::new() });
+            }
+            let EventBody::Message(message) = &event.body else { continue };
+            let Event { seq, at, user: author, .. } = **event;
+            let cause = if seq >= first_new { Cause::NewMessage } else { Cause::Replay };
+            let searchable = if watchers.is_empty() { String::new() } else { preview::searchable(&message.text) };
+            let wanting = watchers.iter().filter(|watcher| watcher.user != author && watcher.wants(message.thread, &searchable));
+            let mut users: Vec<UserId> = wanting.map(|watcher| watcher.user).take(WATCHERS_INLINE_MAX + 1).collect();
+            let mentions_all = mention::mentions_all(&message.text);
+            if message.thread.is_some() || mentions_all || users.len() > WATCHERS_INLINE_MAX {
+                posts.push(Post { seq, at, author, thread: message.thread, mentions_all, cause, addressed: Vec::new() });
+                users.clear();
+            } else if cause == Cause::NewMessage && !may_address(message) {
+                self.notifier.hold_for_active(HeldMessage::new(room, seq, at, None), &mut users, watchers, &searchable);
+            }
+            if may_address(message) || !users.is_empty() {
+                triggers.insert(seq, Trigger { cause, watchers: users });
+            }
         }
+        (triggers, posts)
+    }
+
+    /// Returns the seq and the users for whom it has decided. An edit concerns only the users that it mentions by name.
+    async fn notify(&self, room: RoomId, seq: u64, Trigger { cause, watchers }: Trigger) -> anyhow::Result<(u64, Vec<UserId>)> {
+        let Some(subject) = self.notifier.addressed_subject(room, seq).await? else { return Ok((seq, Vec::new())) };
+        let mut users: BTreeSet<UserId> = subject.mentioned.iter().copied().chain(watchers).collect();
+        users.extend(subject.quoted_author.filter(|_| cause != Cause::Edit));
         users.remove(&subject.author);
-        let listed: Vec<UserId> = users.iter().copied().collect();
-        for page in listed.chunks(USERS_PER_PAGE) {
+        let users = Vec::from_iter(users);
+        for page in users.chunks(USERS_PER_PAGE) {
             self.notifier.dispatch(&subject, page, cause).await?;
         }
-        if trigger == Trigger::Post && (subject.mentions_channel || subject.mentions_here) {
-            self.notify_members(&subject, &users, cause).await?;
-        }
-        Ok(())
-    }
-
-    async fn notify_members(&self, subject: &Subject, done: &BTreeSet<UserId>, cause: Cause) -> anyhow::Result<()> {
-        let host = &self.notifier.host;
-        let mut after = None;
-        loop {
-            let started = Instant::now();
-            let members = host.members_unchecked(subject.room, after, USERS_PER_PAGE).await?;
-            let mut users: Vec<UserId> = members.iter().map(|(user, _)| *user).filter(|user| !done.contains(user)).collect();
-            if subject.mentions_here {
-                let mut statuses = host.presence_in(subject.room, &users).await.into_iter();
-                users.retain(|_| statuses.next() != Some(Status::Offline));
-            }
-            self.notifier.dispatch(subject, &users, cause).await?;
-            let Some((last, _)) = members.get(USERS_PER_PAGE - 1) else { return Ok(()) };
-            after = Some(*last);
-            // Leaves at least half of the time to other rooms, and slows down with the store.
-            sleep(started.elapsed()).await;
-        }
+        Ok((seq, users))
     }
 }
 
-/// The messages that may notify a user, each once.
-fn triggers(events: &[Arc<Event>], watchers: &[Watcher]) -> Vec<(u64, Trigger)> {
-    let mut triggers = BTreeMap::new();
-    for event in events {
-        let (seq, trigger) = match &event.body {
-            EventBody::Message(message) if may_notify(message, event.user, watchers) => (event.seq, Trigger::Post),
-            EventBody::Edit { target, .. } => (*target, Trigger::Edit),
-            _ => continue,
-        };
-        triggers.entry(seq).or_insert(trigger);
-    }
-    triggers.into_iter().collect()
-}
-
-fn may_notify(message: &Message, author: UserId, watchers: &[Watcher]) -> bool {
-    let is_watched = || {
-        let searchable = preview::searchable(&message.text);
-        watchers.iter().any(|watcher| watcher.user != author && watcher.wants(None, &searchable))
-    };
-    message.reply.is_some() || message.thread.is_some() || message.text.contains("<@") || (!watchers.is_empty() && is_watched())
+/// Whether the message may mention or quote a user.
+fn may_address(message: &Message) -> bool {
+    let root = message.thread.map(|thread| thread.root);
+    message.reply.is_some_and(|quoted| Some(quoted) != root) || message.text.contains("<@")
 }

@@ -30,6 +30,7 @@ pub struct Subject {
     pub mentions_channel: bool,
     pub mentions_here: bool,
     pub thread: Option<Thread>,
+    /// Those of the users to decide for who follow the thread.
     pub followers: HashSet<UserId>,
     pub quoted_author: Option<UserId>,
 }
@@ -65,14 +66,10 @@ pub(crate) fn notifies(reason: Reason) -> bool {
     matches!(reason, Reason::Mention | Reason::ChannelMention | Reason::Reply | Reason::Keyword | Reason::AllMessages)
 }
 
-/// The inbox entry that the message causes without regard to keywords. Levels and mutes do not affect the inbox.
+/// The inbox entry that the message causes without regard to keywords and followed threads. Levels and mutes do not affect the inbox.
 pub fn activity(subject: &Subject, situation: &Situation) -> Option<ActivityKind> {
     check_visible(subject, situation).ok()?;
-    match addressed(subject, situation) {
-        Some(Reason::Reply) => Some(ActivityKind::Reply),
-        Some(_) => Some(ActivityKind::Mention),
-        None => subject.followers.contains(&situation.user).then_some(ActivityKind::Reply),
-    }
+    addressed(subject, situation).map(|reason| if reason == Reason::Reply { ActivityKind::Reply } else { ActivityKind::Mention })
 }
 
 /// Whether the user may see the message, and it has one of the keywords.

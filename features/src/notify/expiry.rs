@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyExpiryRow, NotifySweep, OutcomeRow, Record};
+use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyExpiryRow, NotifySweep, OutcomeRow, Record, ReplyRunRow};
 use schema::{RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt, Write};
 use tokio::time::Instant;
@@ -117,7 +117,8 @@ impl Notifier {
     }
 
     pub(super) async fn delete_week(&self, user: UserId, week: u64) -> Result<(), store::Error> {
-        for partition in [InboxRow::partition(user, week), OutcomeRow::key_of(user, week, RoomId::default(), 0, "")] {
+        let outcomes = OutcomeRow::key_of(user, week, RoomId::default(), 0, "");
+        for partition in [InboxRow::partition(user, week), ReplyRunRow::partition(user, week), outcomes] {
             rows::delete_stamped(self.host.records(), partition).await?;
         }
         Ok(())

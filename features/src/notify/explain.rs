@@ -14,7 +14,7 @@ use crate::now_ms;
 impl Notifier {
     /// The caller must check permissions. Errors: `not_found` if there is no such message.
     pub async fn explain(&self, user: UserId, room: RoomId, seq: u64) -> Result<NotifyExplanation, RequestError> {
-        let subject = self.subject(room, seq).await?.ok_or(ErrorCode::NotFound)?;
+        let subject = self.subject(room, seq, &[user]).await?.ok_or(ErrorCode::NotFound)?;
         // Read before the outcome, so that a processed message without an outcome certainly has none.
         let is_processed = crate::feed::stored_cursor(&self.host, consumer::NAME, room).await? >= Some(seq);
         let stored = self.outcomes(&subject, &[user]).await?.pop().unwrap_or_default();
@@ -71,7 +71,8 @@ impl Notifier {
         };
         let watcher = self.host.records().get(RoomWatcher { room: subject.room, user: situation.user }.key()).await?;
         let was_watching = watcher.is_some_and(|row| row.stamp <= subject.at);
-        if was_watching && (is_processed || recipient.situation.is_active || recipient.was_active(subject)) {
+        let was_active = recipient.situation.is_active || recipient.was_active(subject);
+        if (was_watching && is_processed) || (was_active && (was_watching || subject.followers.contains(&situation.user))) {
             return self.explain_active(subject, recipient).await;
         }
         Ok(if is_processed { (Outcome::Skipped, Reason::NotSubscribed) } else { (Outcome::Pending, reason) })

@@ -4,8 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use schema::content::Thread;
 use schema::{RoomId, UserId};
 
+use super::decide::Subject;
 use super::plan::HOLD_MS;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +17,16 @@ pub struct HeldMessage {
     pub at: u64,
     /// The room's read marker does not cover it.
     pub is_thread_only: bool,
+}
+
+impl HeldMessage {
+    pub fn new(room: RoomId, seq: u64, at: u64, thread: Option<Thread>) -> Self {
+        Self { room, seq, at, is_thread_only: thread.is_some_and(|thread| !thread.broadcast) }
+    }
+
+    pub fn of(subject: &Subject) -> Self {
+        Self::new(subject.room, subject.seq, subject.at, subject.thread)
+    }
 }
 
 #[derive(Default)]

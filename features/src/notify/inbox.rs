@@ -8,12 +8,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::try_join_all;
 use schema::error::RequestError;
 use schema::level::Capability;
-use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifyAccount, Record};
+use schema::record::{InboxRow, Key, NOTIFY_WEEK_MS, NotifyAccount, Record};
 use schema::rest::{ActivityItem, ActivityKind, ActivityPage};
 use schema::{Event, EventBody, RoomId, UserId};
 use store::{Range, RecordsExt, Write};
 
 use super::decide::Subject;
+use super::replies::Entries;
 use super::watermark::Watermark;
 use super::{Notifier, expiry, invalid, keywords};
 use crate::now_ms;
@@ -23,7 +24,7 @@ pub const SIGNAL: &str = "notify.activity";
 /// A row names a reaction with text by its seq, so that erasure need not find the row. No reaction contains a space.
 const BY_SEQ: &str = "seq ";
 /// Rows that one request examines.
-const ROWS_MAX: usize = 500;
+pub(super) const ROWS_MAX: usize = 500;
 const CONCURRENT_ROWS: usize = 10;
 /// How far another node's clock may be ahead.
 const CLOCK_MARGIN_MS: u64 = 5_000;
@@ -53,10 +54,12 @@ impl Notifier {
             tracing::debug!(%error, %user, "failed to index a user's keywords; retrying at the next listing");
         }
         let read = Watermark::read(&account);
-        let mut rows = self.inbox_rows(user, if query.unread { read.at } else { 0 }, before).await?;
+        let since = if query.unread { read.at } else { 0 };
+        let replies = if query.kind.is_none_or(|kind| kind == ActivityKind::Reply) { query.limit } else { 0 };
+        let Entries { mut rows, next } = self.inbox_entries(user, since, before, replies).await?;
         let mut items = Vec::new();
         let mut found = 0;
-        let cursor = rows.get(ROWS_MAX - 1).map(cursor_after);
+        let cursor = next.map(|sort| URL_SAFE_NO_PAD.encode(sort));
         rows.dedup_by(|older, newer| is_rewritten_as(older, newer));
         rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind) && !(query.unread && read.covers(row)));
         for chunk in rows.chunks(CONCURRENT_ROWS) {
@@ -76,7 +79,7 @@ impl Notifier {
 
     pub async fn mark_inbox_read(&self, user: UserId, until: u64) -> Result<(), RequestError> {
         let until = until.min(now_ms() + CLOCK_MARGIN_MS);
-        let rows = self.inbox_rows(user, until, (until + 1).to_be_bytes().to_vec()).await?;
+        let rows = self.inbox_entries(user, until, (until + 1).to_be_bytes().to_vec(), ROWS_MAX).await?.rows;
         self.raise_read(user, Watermark::through(until, &rows)).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(())
@@ -92,6 +95,17 @@ impl Notifier {
 
     /// The newest rows from the time `since` on, below the sort key `before` unless it is empty.
     pub(super) async fn inbox_rows(&self, user: UserId, since: u64, before: Vec<u8>) -> Result<Vec<InboxRow>, store::Error> {
+        self.newest_rows(InboxRow::partition, user, since, before).await
+    }
+
+    /// Like `inbox_rows`, for any rows whose sort key begins with their time. `partition` takes the user and the week.
+    pub(super) async fn newest_rows<R: Record>(
+        &self,
+        partition: fn(UserId, u64) -> Key,
+        user: UserId,
+        since: u64,
+        before: Vec<u8>,
+    ) -> Result<Vec<R>, store::Error> {
         let now = now_ms();
         let from = since.to_be_bytes().to_vec();
         let mut rows = Vec::new();
@@ -99,8 +113,8 @@ impl Notifier {
             return Ok(rows);
         }
         for week in (expiry::oldest_week(now).max(since / NOTIFY_WEEK_MS)..=(now + CLOCK_MARGIN_MS) / NOTIFY_WEEK_MS).rev() {
-            let range = Range::all(InboxRow::partition(user, week), ROWS_MAX - rows.len()).from(from.clone()).to(before.clone());
-            let found = self.host.records().list::<InboxRow>(range.newest_first()).await?;
+            let range = Range::all(partition(user, week), ROWS_MAX - rows.len()).from(from.clone()).to(before.clone());
+            let found = self.host.records().list::<R>(range.newest_first()).await?;
             rows.extend(found.into_iter().map(|(row, _)| row));
             if rows.len() == ROWS_MAX {
                 break;

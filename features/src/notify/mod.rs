@@ -1,6 +1,7 @@
 //! Notifications: who is told about a message, and a record of why.
 //!
-//! The feed `consumer` finds a message's candidates. `dispatch` applies `decide` to each, and `send` pushes in the background. A
+//! The feed `consumer` finds the users whom a message addresses, and leaves large audiences to `fan_out`.
+//! `dispatch` applies `decide` to each user, and `send` pushes in the background. Followers' inbox entries are stored by `replies`. A
 //! follow-up job is stored only for a push that is slow or failing. Neither the feed nor a job waits for a push service. A push to an
 //! active user is `held` in memory until `release` sends or drops it. An open page asks for the same decision through `alert`.
 
@@ -18,6 +19,7 @@ mod dispatch;
 mod email;
 mod expiry;
 mod explain;
+mod fan_out;
 mod held;
 mod inbox;
 mod keywords;
@@ -33,6 +35,7 @@ mod quiet_hours;
 mod recipients;
 mod relay;
 mod release;
+mod replies;
 mod ring;
 mod send;
 mod subject;
@@ -111,6 +114,7 @@ pub struct Notifier {
     attention: attention::AttentionCache,
     relay: relay::Relay,
     holds: release::Holds,
+    fan_outs: fan_out::FanOuts,
 }
 
 impl Notifier {
@@ -124,6 +128,7 @@ impl Notifier {
             attention: attention::AttentionCache::new(&host),
             relay: relay::Relay::new(),
             holds: release::Holds::new(),
+            fan_outs: fan_out::FanOuts::new(),
             host,
             config,
             blocks,
@@ -149,6 +154,7 @@ impl Notifier {
         tasks.spawn(notifier.clone().send_attention_notices().boxed());
         tasks.spawn(notifier.clone().follow_moved_sessions().boxed());
         tasks.spawn(notifier.clone().run_holds().boxed());
+        tasks.spawn(notifier.clone().run_fan_outs().boxed());
         tasks.spawn(clear::run(notifier.clone()).boxed());
         tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())).boxed());
         if notifier.config.mailer.is_some() {

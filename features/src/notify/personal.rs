@@ -5,7 +5,7 @@ use schema::record::{Attention, NOTIFY_WEEK_MS, NotifyAccount, NotifyRevision, R
 use serde_json::{Value, json};
 use store::Write;
 
-use super::{Notifier, expiry};
+use super::{Notifier, expiry, inbox};
 use crate::now_ms;
 use crate::platform::lifecycle::{BoxFuture, PersonalData};
 
@@ -19,10 +19,10 @@ impl PersonalData for Notifier {
             let mut activity = Vec::new();
             let mut before = Vec::new();
             loop {
-                let rows = self.inbox_rows(user, 0, before).await?;
-                let Some(last) = rows.last() else { break };
-                before = last.key().sort.to_vec();
-                activity.extend(rows);
+                let entries = self.inbox_entries(user, 0, before, inbox::ROWS_MAX).await?;
+                activity.extend(entries.rows);
+                let Some(next) = entries.next else { break };
+                before = next.to_vec();
             }
             let preferences = self.preferences(user).await?;
             let email = self.email_status(user).await?;

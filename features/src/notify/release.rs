@@ -2,6 +2,7 @@
 //!
 //! A held push has no record. It keeps the room's stored feed cursor before its message, so the room's next owner holds it again.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +21,8 @@ use super::attention::ATTENTION_MS;
 use super::decide::Subject;
 use super::dispatch::Cause;
 use super::held::{Held, HeldMessage};
+use super::plan::HOLD_MS;
+use super::watchers::Watcher;
 use crate::{feed, now_ms};
 
 const PUSHES_PER_GIB: usize = 250_000;
@@ -43,11 +46,9 @@ impl Holds {
         Self { held: Mutex::new(held), rescheduled: Notify::new() }
     }
 
-    /// Only the feed's handler may call this. Returns false if no memory is left.
+    /// The room's stored cursor must still be before the message. Returns false if no memory is left.
     pub fn add(&self, user: UserId, subject: &Subject) -> bool {
-        let is_thread_only = subject.thread.is_some_and(|thread| !thread.broadcast);
-        let message = HeldMessage { room: subject.room, seq: subject.seq, at: subject.at, is_thread_only };
-        let is_added = self.held.lock().add(user, message, now_ms() + FIRST_CHECK_MS);
+        let is_added = self.held.lock().add(user, HeldMessage::of(subject), now_ms() + FIRST_CHECK_MS);
         self.rescheduled.notify_one();
         is_added
     }
@@ -60,6 +61,27 @@ impl Holds {
 }
 
 impl Notifier {
+    /// Holds a new message for those of `users` who are known to be active, and removes them from `users`. Nothing else is loaded or
+    /// decided for them unless they leave. The message must not address them; a keyword match needs its inbox entry and is not held.
+    pub(super) fn hold_for_active(&self, message: HeldMessage, users: &mut Vec<UserId>, watchers: &[Watcher], searchable: &str) {
+        let now = now_ms();
+        let mut active: HashSet<UserId> =
+            users.iter().copied().filter(|user| self.attention.get(*user).is_some_and(|state| state.is_active(now))).collect();
+        if active.is_empty() || now >= message.at + HOLD_MS / 2 {
+            return;
+        }
+        for watcher in watchers.iter().filter(|watcher| watcher.has_keyword_in(searchable)) {
+            active.remove(&watcher.user);
+        }
+        for user in &active {
+            self.follow_attention(*user, message.room);
+        }
+        let mut held = self.holds.held.lock();
+        users.retain(|user| !(active.contains(user) && held.add(*user, message, now + FIRST_CHECK_MS)));
+        drop(held);
+        self.holds.rescheduled.notify_one();
+    }
+
     pub(super) async fn run_holds(self: Arc<Self>) {
         let mut checks = FuturesUnordered::new();
         let mut checking: Vec<UserId> = Vec::new();
@@ -139,7 +161,7 @@ impl Notifier {
         let read_seq = marker.map_or(0, |(marker, _)| marker.seq);
         for message in messages {
             if (message.is_thread_only || message.seq > read_seq)
-                && let Some(subject) = self.subject(room, message.seq).await?
+                && let Some(subject) = self.subject(room, message.seq, &[user]).await?
                 && self.dispatch(&subject, &[user], Cause::Release).await?.is_held
             {
                 continue;

@@ -89,16 +89,23 @@ impl Notifier {
         }))
     }
 
-    /// Everything that a decision needs to know about the message.
-    pub(super) async fn subject(&self, room: RoomId, seq: u64) -> Result<Option<Subject>, store::Error> {
+    /// Everything that a decision for these users needs to know about the message.
+    pub(super) async fn subject(&self, room: RoomId, seq: u64, users: &[UserId]) -> Result<Option<Subject>, store::Error> {
+        let Some(mut subject) = self.addressed_subject(room, seq).await? else { return Ok(None) };
+        if let Some(thread) = subject.thread {
+            let following = crate::threads::following(&self.host, room, thread.root, seq).await?;
+            subject.followers = users.iter().copied().filter(|user| following.contains(user)).collect();
+        }
+        Ok(Some(subject))
+    }
+
+    /// The message without `followers`, which is enough for the users whom it mentions or quotes.
+    pub(super) async fn addressed_subject(&self, room: RoomId, seq: u64) -> Result<Option<Subject>, store::Error> {
         let Some((mut subject, quoted)) = self.message(room, seq).await? else { return Ok(None) };
         // A thread reply quotes its root for older clients, which must not override unfollowing.
         let root = subject.thread.map(|thread| thread.root);
         if let Some(quoted) = quoted.filter(|quoted| (1..seq).contains(quoted) && Some(*quoted) != root) {
             subject.quoted_author = self.author_of(room, quoted).await?;
-        }
-        if let Some(thread) = subject.thread {
-            subject.followers = crate::threads::followers(&self.host, room, thread.root, seq).await?.into_iter().collect();
         }
         Ok(Some(subject))
     }

@@ -38,7 +38,7 @@ pub struct Runner(pub Arc<Notifier>);
 impl Handler for Runner {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         match serde_json::from_slice::<Task>(&job.payload)? {
-            Task::FollowUp { room, seq, users } => match self.0.subject(room, seq).await? {
+            Task::FollowUp { room, seq, users } => match self.0.subject(room, seq, &users).await? {
                 Some(subject) => self.0.dispatch(&subject, &users, Cause::FollowUp).await.map(drop),
                 None => Ok(()),
             },

@@ -22,6 +22,7 @@ use crate::{Host, now_ms};
 const PAGE: usize = 200;
 const CONCURRENT_ROOMS: usize = 32;
 
+#[derive(Clone)]
 pub struct Watcher {
     pub user: UserId,
     kind: RoomKind,
@@ -46,7 +47,11 @@ impl Watcher {
     pub fn wants(&self, thread: Option<Thread>, searchable: &str) -> bool {
         (self.all && reaches_room(thread, self.kind))
             || thread.is_some_and(|thread| self.threads.contains(&thread.root))
-            || keywords::any_in(&self.keywords, searchable)
+            || self.has_keyword_in(searchable)
+    }
+
+    pub fn has_keyword_in(&self, searchable: &str) -> bool {
+        keywords::any_in(&self.keywords, searchable)
     }
 }
 
@@ -56,7 +61,7 @@ impl Source for Watchers {
     type Value = Vec<Watcher>;
     const TOPIC: &'static str = "notify.watchers";
     const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(256 << 20) };
-    /// A new watcher or an erasure evicts the entry. One who has stopped watching stays, which costs only a decision not to notify.
+    /// A new watcher is added to the entry, and an erasure evicts it. One who has stopped watching stays, which costs only a decision not to notify.
     const RELOAD_AFTER_MS: u64 = 6 * 3_600_000;
     const IN_USE_MS: u64 = 60_000;
     const SERVES_OLD: bool = false;
@@ -73,17 +78,28 @@ impl Source for Watchers {
     async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, RequestError> {
         let room = RoomId(room);
         let range = Range::all(RoomWatcher { room, user: UserId::default() }.key(), PAGE);
-        let mut watchers = Vec::new();
-        for page in rows::list_all::<RoomWatcher>(host, range).await?.chunks(PAGE) {
-            let users: Vec<UserId> = page.iter().map(|row| row.user).collect();
-            let Some(view) = host.room(room).await? else { break };
-            let keys = users.iter().copied().map(NotifyAccount::key_of).collect();
-            let (accounts, are_members) = tokio::try_join!(rows::get_all::<NotifyAccount>(host, keys), host.are_members(room, &users))?;
-            let members = accounts.into_iter().zip(are_members).filter_map(|(account, is_member)| account.filter(|_| is_member));
-            watchers.extend(members.filter_map(|account| Watcher::of(&account, room, view.kind)));
-        }
+        let users: Vec<UserId> = rows::list_all::<RoomWatcher>(host, range).await?.iter().map(|row| row.user).collect();
+        watchers_among(host, room, &users).await
+    }
+
+    async fn load_parts(&self, host: &Host, room: Uuid, old: &Vec<Watcher>, users: &[Uuid]) -> Result<Vec<Watcher>, RequestError> {
+        let users: Vec<UserId> = users.iter().copied().map(UserId).collect();
+        let mut watchers = watchers_among(host, RoomId(room), &users).await?;
+        watchers.extend(old.iter().filter(|watcher| !users.contains(&watcher.user)).cloned());
         Ok(watchers)
     }
+}
+
+async fn watchers_among(host: &Host, room: RoomId, users: &[UserId]) -> Result<Vec<Watcher>, RequestError> {
+    let mut watchers = Vec::new();
+    for users in users.chunks(PAGE) {
+        let Some(view) = host.room(room).await? else { break };
+        let keys = users.iter().copied().map(NotifyAccount::key_of).collect();
+        let (accounts, are_members) = tokio::try_join!(rows::get_all::<NotifyAccount>(host, keys), host.are_members(room, users))?;
+        let members = accounts.into_iter().zip(are_members).filter_map(|(account, is_member)| account.filter(|_| is_member));
+        watchers.extend(members.filter_map(|account| Watcher::of(&account, room, view.kind)));
+    }
+    Ok(watchers)
 }
 
 impl Notifier {
@@ -141,14 +157,12 @@ impl Notifier {
 
     async fn index_room(&self, room: RoomId, accounts: &[NotifyAccount]) -> Result<(), Error> {
         let Some(view) = self.host.room(room).await? else { return Ok(()) };
-        let writes: Vec<Write> = accounts
-            .iter()
-            .filter_map(|account| Watcher::of(account, room, view.kind))
-            .map(|watcher| Write::put(&RoomWatcher { room, user: watcher.user }, now_ms()))
-            .collect();
-        if !writes.is_empty() {
+        let users: Vec<Uuid> =
+            accounts.iter().filter_map(|account| Watcher::of(account, room, view.kind)).map(|watcher| watcher.user.0).collect();
+        if !users.is_empty() {
+            let writes: Vec<Write> = users.iter().map(|user| Write::put(&RoomWatcher { room, user: UserId(*user) }, now_ms())).collect();
             self.host.records().put_many(writes).await?;
-            self.watchers.invalidate(room.0);
+            self.watchers.invalidate_parts(room.0, &users);
         }
         Ok(())
     }

@@ -9,8 +9,10 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use schema::UserId;
 use schema::error::RequestError;
+use schema::level::Capability;
 use schema::timing::{Backoff, jitter};
 use store::memory::{self, Bounds};
 use tokio::sync::broadcast::Receiver;
@@ -31,6 +33,10 @@ const REVALIDATION_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Durat
 const USED_AT_RESOLUTION_MS: u64 = 1_000;
 /// Precedes the user's ID in a notice.
 const ERASED_PREFIX: &str = "erased:";
+/// Precedes a key and its changed parts in a notice.
+const PARTS_PREFIX: &str = "parts:";
+/// An entry with more changed parts is evicted.
+const CHANGED_PARTS_MAX: usize = 256;
 
 pub trait Source: Send + Sync + 'static {
     type Value: Send + Sync + 'static;
@@ -44,6 +50,17 @@ pub trait Source: Send + Sync + 'static {
     const SERVES_OLD: bool = true;
 
     fn load(&self, host: &Host, key: Uuid) -> impl Future<Output = Result<Self::Value, RequestError>> + Send;
+
+    /// Returns `old` with the distinct parts that [`announce_parts`] has named read again.
+    fn load_parts(
+        &self,
+        host: &Host,
+        key: Uuid,
+        _old: &Self::Value,
+        _parts: &[Uuid],
+    ) -> impl Future<Output = Result<Self::Value, RequestError>> + Send {
+        self.load(host, key)
+    }
 
     /// Estimates what a value owns outside its own type.
     fn heap_bytes(_value: &Self::Value) -> usize {
@@ -85,6 +102,21 @@ struct Entry<V> {
     /// The reloads that have begun since the last successful one.
     attempts: AtomicU32,
     used_at: AtomicU64,
+    /// How many changes of parts have been announced, and how many of them `value` includes.
+    announced: AtomicU64,
+    applied: AtomicU64,
+    /// The parts of the changes that `value` lacks, oldest first.
+    changed_parts: Mutex<Vec<Uuid>>,
+}
+
+/// Makes every node read these parts of the key's value again at its next use, instead of the whole value.
+pub(crate) fn announce_parts<S: Source>(host: &Host, key: Uuid, parts: &[Uuid]) {
+    // Release 0.6.0 would clear its whole cache at such a notice.
+    if !host.supports(Capability::SafeDefaults) {
+        return host.broadcast(S::TOPIC, key.to_string());
+    }
+    let ids: Vec<String> = [key].iter().chain(parts).map(Uuid::to_string).collect();
+    host.broadcast(S::TOPIC, format!("{PARTS_PREFIX}{}", ids.join(",")));
 }
 
 /// A room can read it without waiting. A change evicts its key on every node, and a node that may have missed that notice revalidates all
@@ -110,6 +142,9 @@ impl<S: Source> Cache<S> {
     /// `None` until [`Cache::get`] has loaded the key.
     pub fn peek(self: &Arc<Self>, key: Uuid, now: u64) -> Option<Arc<S::Value>> {
         let entry = self.entries.get(&key)?;
+        if entry.applied.load(Ordering::SeqCst) != entry.announced.load(Ordering::SeqCst) {
+            return None;
+        }
         let value = entry.value.load_full();
         let is_old = Self::is_old(&entry, now);
         if is_old && !S::SERVES_OLD {
@@ -151,6 +186,9 @@ impl<S: Source> Cache<S> {
         if let Some(value) = self.peek(key, now_ms()) {
             return Ok(value);
         }
+        if let Some(value) = Box::pin(self.load_changed_parts(key)).await? {
+            return Ok(value);
+        }
         let load = async {
             let started = now_ms();
             let value = self.read(key).await?;
@@ -166,6 +204,9 @@ impl<S: Source> Cache<S> {
                 retry_after_ms,
                 attempts: AtomicU32::new(0),
                 used_at,
+                announced: AtomicU64::new(0),
+                applied: AtomicU64::new(0),
+                changed_parts: Mutex::default(),
             }))
         };
         let entries = self.entries.entries();
@@ -183,6 +224,67 @@ impl<S: Source> Cache<S> {
     pub fn invalidate(&self, key: Uuid) {
         self.entries.remove(&key);
         self.host.broadcast(S::TOPIC, key.to_string());
+    }
+
+    /// Like [`announce_parts`], but this node's next use already sees the change.
+    pub(crate) fn invalidate_parts(&self, key: Uuid, parts: &[Uuid]) {
+        self.mark_parts(key, parts);
+        announce_parts::<S>(&self.host, key, parts);
+    }
+
+    fn mark_parts(&self, key: Uuid, parts: &[Uuid]) {
+        if let Some(entry) = self.entries.get(&key) {
+            let mut changed = entry.changed_parts.lock();
+            if changed.len() + parts.len() <= CHANGED_PARTS_MAX {
+                changed.extend(parts);
+                entry.announced.fetch_add(parts.len() as u64, Ordering::SeqCst);
+                return;
+            }
+        }
+        // This also discards a first load that is under way.
+        self.entries.remove(&key);
+    }
+
+    /// Returns false if the notice is not from `announce_parts`.
+    fn apply_parts(&self, notice: &str) -> bool {
+        let Some(ids) = notice.strip_prefix(PARTS_PREFIX) else { return false };
+        let ids: Vec<Uuid> = ids.split(',').filter_map(|id| Uuid::try_parse(id).ok()).collect();
+        let Some((key, parts)) = ids.split_first() else { return false };
+        self.mark_parts(*key, parts);
+        true
+    }
+
+    /// `None` if the key needs a whole load.
+    async fn load_changed_parts(&self, key: Uuid) -> Result<Option<Arc<S::Value>>, RequestError> {
+        let Some(entry) = self.entries.get(&key) else { return Ok(None) };
+        if Self::is_old(&entry, now_ms()) {
+            self.entries.remove(&key);
+            return Ok(None);
+        }
+        let erasures = self.erasures.load(Ordering::SeqCst);
+        let (old, mut parts) = {
+            let changed = entry.changed_parts.lock();
+            (entry.value.load_full(), changed.clone())
+        };
+        let count = parts.len();
+        parts.sort_unstable();
+        parts.dedup();
+        let value = Arc::new(self.source.load_parts(&self.host, key, &old, &parts).await?);
+        {
+            let mut changed = entry.changed_parts.lock();
+            // Otherwise another caller has replaced the value first.
+            if Arc::ptr_eq(&old, &entry.value.load_full()) {
+                entry.value.store(value.clone());
+                changed.drain(..count);
+                entry.applied.fetch_add(count as u64, Ordering::SeqCst);
+            }
+        }
+        self.evict_if_erased_since(key, erasures);
+        // The budget counts an entry's size at its first load.
+        if Self::entry_bytes(&value) > 2 * entry.bytes {
+            self.entries.remove(&key);
+        }
+        Ok(Some(value))
     }
 
     /// Evicts the values with data of this user on every node. Each node scans its entries for that.
@@ -228,7 +330,16 @@ impl<S: Source> Cache<S> {
 
     async fn reload(&self, key: Uuid, entry: &Entry<S::Value>, now: u64) -> Result<(), RequestError> {
         let erasures = self.erasures.load(Ordering::SeqCst);
-        entry.value.store(Arc::new(self.read(key).await?));
+        let announced = entry.announced.load(Ordering::SeqCst);
+        let value = Arc::new(self.read(key).await?);
+        {
+            let _changed = entry.changed_parts.lock();
+            entry.value.store(value);
+        }
+        // The read may have missed a part that has been applied meanwhile.
+        if entry.announced.load(Ordering::SeqCst) != announced {
+            self.entries.remove(&key);
+        }
         self.evict_if_erased_since(key, erasures);
         entry.loaded_at.store(now, Ordering::Relaxed);
         entry.attempts.store(0, Ordering::Relaxed);
@@ -292,7 +403,7 @@ impl<S: Source> Cache<S> {
                     cache.entries.remove(&key);
                     cache.source.changed(&cache.host, key);
                 }
-                Ok(Err(change)) if cache.apply_erasure(&change) || cache.source.apply(&change) => {}
+                Ok(Err(change)) if cache.apply_erasure(&change) || cache.apply_parts(&change) || cache.source.apply(&change) => {}
                 Ok(Err(_)) | Err(RecvError::Lagged(_)) => cache.entries.clear(),
                 Err(RecvError::Closed) => return,
             }

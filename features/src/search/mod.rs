@@ -1,5 +1,6 @@
 //! Message search. An index or a scan proposes candidates, and each is checked against current membership and current text.
 
+mod channels;
 mod document;
 mod failure;
 mod find;
@@ -12,7 +13,7 @@ mod scan;
 mod terms;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use schema::error::RequestError;
@@ -23,6 +24,9 @@ pub use search::{Condition, Document, Expression, Filter, Has, IndexPolicy, Open
 use store::memory::{Holder, Kind, register};
 use tokio::sync::Notify;
 
+pub use self::channels::PublicChannel;
+use self::channels::PublicChannels;
+pub(crate) use self::channels::channel_changed;
 use self::failure::WriteFailures;
 pub use self::failure::check_opensearch;
 pub use self::find::Selection;
@@ -30,6 +34,7 @@ pub use self::find::{Found, Request};
 use self::progress::Progress;
 pub use self::relevance::Rank;
 use crate::Host;
+use crate::platform::cache::Cache;
 use crate::platform::fault::Fault;
 use crate::platform::lifecycle::{BoxFuture, PersonalData};
 use crate::platform::shares::FairSemaphore;
@@ -49,6 +54,8 @@ struct Inner {
     progress: Progress,
     check_generation: Notify,
     permits: FairSemaphore,
+    /// Created by the first search, because a cache needs a runtime.
+    channels: OnceLock<Arc<Cache<PublicChannels>>>,
     /// Whether the index can be opened.
     fault: Fault,
     writes: WriteFailures,
@@ -110,6 +117,7 @@ impl Search {
             progress,
             check_generation: Notify::new(),
             permits,
+            channels: OnceLock::new(),
             fault: Fault::default(),
             writes: WriteFailures::default(),
             password,

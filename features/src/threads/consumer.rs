@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::time::Duration;
 
 use schema::record::{ThreadReplyRow, ThreadRow};
 use schema::{Event, EventBody, RoomId};
@@ -17,6 +18,12 @@ use crate::feed::Consumer;
 
 const AUTHORS_MAX: usize = 3;
 const LOOKUPS_AT_ONCE: usize = 32;
+/// A batch costs a write per follower, however many replies it has. After one for this many followers, the next replies gather first.
+const PAUSE_FROM_FOLLOWERS: usize = 64;
+const PAUSE_PER_FOLLOWER: Duration = Duration::from_micros(500);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// A batch of this many events is large enough, and a pause would only let a backlog grow.
+const LARGE_BATCH: usize = 128;
 
 fn root_of(event: &Event) -> Option<u64> {
     let EventBody::Message(message) = &event.body else { return None };
@@ -53,10 +60,13 @@ impl Consumer for Threads {
                 changes.push(self.count(thread, &events, &mut deleted, &mut writes).await?);
             }
         }
-        if !changes.is_empty() {
-            self.store_changes(room, &changes, writes).await?;
+        let followers = if changes.is_empty() { 0 } else { self.store_changes(room, &changes, writes).await? };
+        self.purge_replies(&dropped).await?;
+        let has_replies = changes.iter().any(|change| !change.replies.is_empty());
+        if has_replies && followers >= PAUSE_FROM_FOLLOWERS && events.len() < LARGE_BATCH {
+            tokio::time::sleep(PAUSE_MAX.min(PAUSE_PER_FOLLOWER * followers as u32)).await;
         }
-        Ok(self.purge_replies(&dropped).await?)
+        Ok(())
     }
 }
 
@@ -103,7 +113,8 @@ impl Threads {
     }
 
     /// Each step covers all threads, so that a batch needs few store calls however many threads it touches.
-    async fn store_changes(&self, room: RoomId, changes: &[Change], replies: Vec<Write>) -> anyhow::Result<()> {
+    /// Returns the number of followers.
+    async fn store_changes(&self, room: RoomId, changes: &[Change], replies: Vec<Write>) -> anyhow::Result<usize> {
         self.host.records().put_many(replies).await?;
         let followers = replied::update_followers(&self.host, room, changes).await?;
         let threads: Vec<Write> = changes.iter().map(|change| Write::put(&change.after, change.after.applied)).collect();
@@ -111,10 +122,10 @@ impl Threads {
         for change in changes {
             self.host.signal_room(room, "thread", serde_json::to_string(&summary_of(&change.after))?);
         }
-        for user in followers {
-            self.host.signal_user(user, "threads", "");
+        for user in &followers {
+            self.host.signal_user(*user, "threads", "");
         }
-        Ok(())
+        Ok(followers.len())
     }
 
     /// False if the reply's deletion is already counted, or if only an interrupted batch numbered the reply.

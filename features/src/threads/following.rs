@@ -17,13 +17,18 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The room's current members who follow the thread. Waits briefly until the reply with the seq `reply` has been counted.
 pub async fn followers(host: &Host, room: RoomId, root: u64, reply: u64) -> Result<Vec<UserId>, store::Error> {
+    let following = following(host, room, root, reply).await?;
+    members_among(host, room, &following).await
+}
+
+/// Like [`followers`], but includes users who have left the room.
+pub(crate) async fn following(host: &Host, room: RoomId, root: u64, reply: u64) -> Result<Vec<UserId>, store::Error> {
     let deadline = Instant::now() + CATCH_UP_TIMEOUT;
     let mut backoff = Backoff::new(Duration::from_millis(5), CATCH_UP_TIMEOUT);
     while rows::load(host, rows::thread(room, root)).await?.applied < reply && Instant::now() < deadline {
         sleep(backoff.next_delay()).await;
     }
-    let row = rows::load(host, rows::followers(room, root)).await?;
-    members_among(host, room, &row.following).await
+    Ok(rows::load(host, rows::followers(room, root)).await?.following)
 }
 
 pub(super) async fn members_among(host: &Host, room: RoomId, users: &[UserId]) -> Result<Vec<UserId>, store::Error> {

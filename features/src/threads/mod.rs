@@ -20,6 +20,7 @@ use schema::record::Record;
 use schema::{RoomId, UserId};
 
 pub use self::following::followers;
+pub(crate) use self::following::following;
 pub(crate) use self::list::mark_room_read;
 pub use self::list::read_seq;
 use crate::Host;

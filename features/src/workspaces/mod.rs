@@ -69,6 +69,7 @@ impl Cascade {
     async fn reconcile(&self, room: RoomId, events: Option<&[Arc<Event>]>) -> anyhow::Result<Changes> {
         let Some(view) = self.host.room(room).await? else { return Ok(Changes::default()) };
         let check = events.map_or_else(Check::everything, |events| Check::after(view.kind, events));
+        let has_new_settings = events.into_iter().flatten().any(|event| !matches!(event.body, EventBody::Member { .. }));
         match (view.kind, view.settings.workspace) {
             _ if check.is_empty() => Ok(Changes::default()),
             (RoomKind::Workspace, _) => {
@@ -79,6 +80,9 @@ impl Cascade {
             (_, Some(workspace)) => {
                 if check.all_members {
                     self.register(workspace, room).await?;
+                }
+                if has_new_settings {
+                    crate::search::channel_changed(&self.host, workspace, room);
                 }
                 self.host.read_barrier(workspace).await?;
                 Reconciler { host: &self.host, workspace, channel: room }.run(&check).await

@@ -290,6 +290,37 @@ impl Record for InboxRow {
     }
 }
 
+/// Stands for a follower's inbox entry for each of a thread's replies in `first..=last`. Written from feature level 5.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplyRunRow {
+    pub user: UserId,
+    /// The time of the last reply.
+    pub at: u64,
+    pub room: RoomId,
+    pub root: u64,
+    pub first: u64,
+    pub last: u64,
+}
+
+impl ReplyRunRow {
+    /// A run's replies lie in one aligned period of this length, which divides a week. It is part of the stored format.
+    pub const WINDOW_MS: u64 = 10_000;
+
+    pub fn partition(user: UserId, week: u64) -> Key {
+        Key::new(Self::TABLE, &[user.as_bytes(), &week.to_be_bytes(), b"r"], &[])
+    }
+}
+
+impl Record for ReplyRunRow {
+    const TABLE: Table = Table::NotifyInbox;
+    codec!();
+    /// Sorts like the [`InboxRow`] of its last reply.
+    fn key(&self) -> Key {
+        let sort = [&self.at.to_be_bytes()[..], self.room.as_bytes(), &self.last.to_be_bytes()].concat();
+        Key { sort: sort.into(), ..Self::partition(self.user, self.at / NOTIFY_WEEK_MS) }
+    }
+}
+
 /// A user who has inbox entries or outcomes in a week, so that they can be deleted when it expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotifyExpiryRow {

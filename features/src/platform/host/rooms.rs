@@ -24,6 +24,10 @@ impl Host {
         self.node.cached_view(room).await
     }
 
+    pub(crate) async fn has_unprojected_events(&self, room: RoomId) -> Result<bool, Error> {
+        Ok(!self.node.reader().tail_outline(room).await?.is_empty())
+    }
+
     pub async fn is_deleted(&self, room: RoomId) -> Result<bool, Error> {
         self.node.reader().is_deleted(room).await
     }

@@ -34,9 +34,9 @@ impl Host {
         self.without_hidden(user, self.joined_rooms(user).await?).await
     }
 
-    /// The room list of the user's session, which this call wakes.
+    /// The room list of the user's session, which this call wakes. Mentions are not looked up.
     pub(crate) async fn room_states(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
-        Box::pin(self.node.rooms(user)).await
+        Box::pin(self.node.listed_rooms(user, |_| true)).await
     }
 
     /// The ordinal of each of `rooms` that the user is in. This call wakes the user's session.

@@ -39,6 +39,7 @@ pub fn records() {
         InboxRow { user, at: AT, kind: ActivityKind::Reaction, room, seq: 7, actor: bob(), emoji: Some("👋".into()), event: None };
     check("inbox_row", &entry);
     check("inbox_row_event", &InboxRow { event: Some(9), ..entry });
+    check("reply_run_row", &ReplyRunRow { user, at: AT, room, root: 3, first: 7, last: 9 });
     check("notified_user", &NotifiedUser { week, user });
     check("notify_expiry_row", &NotifyExpiryRow { week, user });
     check("notify_revision", &NotifyRevision { user });

@@ -32,7 +32,7 @@ pub async fn search(
 ) -> Result<Json<DocumentHits>, Problem> {
     let cursor = parse_cursor(&cursor, |text| text.parse().ok().map(DocumentId))?;
     let query = Expression::parse(&q, &tz, features::now_ms());
-    let names = Names::of(&http, who).await?;
+    let names = Names::new(&http, who);
     if query.has_clause_filters() {
         return Ok(Json(DocumentHits { hits: Vec::new(), cursor: None }));
     }

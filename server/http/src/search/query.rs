@@ -71,7 +71,7 @@ pub async fn search(
     if interpretations.is_empty() {
         return Ok(Json(results));
     }
-    let names = Names::of(&http, who).await?;
+    let names = Names::new(&http, who).with_channels(&search);
     if is_first_page && !query.has_filters() {
         let text = query.words.join(" ");
         if matches!(kind, Kind::All | Kind::Users) {
