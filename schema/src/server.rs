@@ -163,7 +163,7 @@ server_events! {
     }
     /// A batch of consecutive events of one room, equivalent to separate `event`s. Requires protocol level 2.
     Events { room: RoomId, events: Vec<Event> }
-    /// Too many events to replay: fetch `from` to `to`, inclusive, with `history`.
+    /// Too many events to send: fetch `from` to `to`, inclusive, with `history`.
     Gap { room: RoomId, from: u64, to: u64 }
     /// Delivery for the room is paused because the client reads too slowly. Fetch up to `head` with `history` to resume it.
     Behind { room: RoomId, head: u64 }

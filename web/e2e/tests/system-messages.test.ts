@@ -52,3 +52,32 @@ test('messages with only custom data have no row, and do not keep the room unrea
   await picture(tab, 'custom-only');
   expect(await tab.list.locator('article').count()).toBe(3);
 });
+
+test('after a bulk removal, an open room keeps its messages and lists the remaining members', async () => {
+  const { server, admin, node } = backend;
+  const added = node.command([
+    'user',
+    'add-all',
+    node.file(
+      'crowd',
+      range(1, 180)
+        .map((n) => `crowd${n}`)
+        .join('\n'),
+    ),
+  ]);
+  const crowd = added
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as { id: string });
+  const room = await backend.room(admin, ...crowd);
+  await server.postSystemMessage(room, { text: 'Before the change' });
+  const tab = await Tab.signedIn(browser, node.url, admin);
+  await tab.enter(room);
+  await tab.page.getByRole('button', { name: /^Members/ }).click();
+  const members = tab.page.getByRole('complementary', { name: 'Members' }).locator('li');
+  await members.nth(5).waitFor();
+  await server.changeMembers(room, { remove: crowd.slice(2).map(({ id }) => id) });
+  await eventually(() => members.count()).toBe(3);
+  await server.postSystemMessage(room, { text: 'After the change' });
+  await eventually(() => tab.texts).toEqual(['Before the change', 'After the change']);
+});

@@ -14,6 +14,7 @@ import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
 import { useDeleteUser } from '../privacy/useDeleteUser';
 import { say } from '../words';
+import { t as searchText } from '../words/features/search';
 import { t } from '../words/features/accounts';
 import { t as identityText } from '../words/features/identity';
 import { t as recoveryText } from '../words/features/recovery';
@@ -40,7 +41,12 @@ function Results({ query }: { query: string }): ReactNode {
   const users = pages.data?.flatMap((page) => page.users) ?? [];
   return (
     <>
-      <List source={pages} items={users} empty={say('people.unmatched', { query })} onMore={pages.more}>
+      <List
+        source={pages}
+        items={users}
+        empty={pages.more ? searchText('noneYet') : say('people.unmatched', { query })}
+        onMore={pages.more}
+      >
         {(user) => <UserRow key={user.id} user={user} onChanged={pages.reload} />}
       </List>
       {pages.data && pages.error !== undefined && <Pending source={pages} />}

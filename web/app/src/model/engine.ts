@@ -268,6 +268,7 @@ export class Engine {
     else if ('presence' in said) setApp((was) => ({ here: { ...was.here, ...Object.fromEntries(said.presence.users.map(({ user, ...here }) => [user, here])) } }));
     else if ('online' in said) setApp((was) => ({ online: { ...was.online, [said.online.room]: said.online.count } }));
     else if ('event' in said) this.event(said.event.room, said.event.user, said.event.body);
+    else if ('gap' in said) this.members.onGap(said.gap.room);
     else if ('room' in said && said.room.peer) this.people.want([said.room.peer]);
   }
 

@@ -16,6 +16,8 @@ const LOOKUP_MAX = 200;
 const MATCHES_MAX = 50;
 /** Enough to name an unnamed group without the user. */
 const NAMED_MAX = 5;
+/** A bulk change sends a `gap` about every second until it ends. */
+const RELOAD_DELAY_MS = 1_500;
 
 const changesOf = (members: readonly MemberEntry[]): Change[] => members.map(({ user, role }) => [user, role]);
 
@@ -28,6 +30,7 @@ export class RoomMembers {
   private readonly pageLoads = new Map<RoomId, Promise<void>>();
   /** For each request in flight, the events that arrived since it began. They are newer than its response may be. */
   private readonly missed = new Map<Change[], RoomId>();
+  private readonly reloads = new Map<RoomId, ReturnType<typeof setTimeout>>();
 
   constructor(client: Client, people: People) {
     this.client = client;
@@ -79,6 +82,19 @@ export class RoomMembers {
   onEvent(room: RoomId, user: UserId, role: Role | null): void {
     for (const [changes, of] of this.missed) if (of === room) changes.push([user, role]);
     if (getApp().members[room]) this.store(room, [[user, role]], false);
+  }
+
+  /** The missed events may have changed the members, so a loaded list is read again once the gaps have ended. */
+  onGap(room: RoomId): void {
+    if (!getApp().members[room] && !this.pageLoads.has(room)) return;
+    const reload = async (): Promise<void> => {
+      this.reloads.delete(room);
+      await this.pageLoads.get(room)?.catch(() => undefined);
+      if (this.client.rooms.all.has(room)) await this.load(room);
+    };
+    const timer = setTimeout(() => reload().catch(() => undefined), RELOAD_DELAY_MS);
+    clearTimeout(this.reloads.get(room));
+    this.reloads.set(room, timer);
   }
 
   private async ensure(room: RoomId): Promise<void> {

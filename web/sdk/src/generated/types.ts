@@ -1658,7 +1658,7 @@ export interface ForwardedMessage {
   message?: CurrentMessage;
 }
 
-/** Too many events to replay: fetch `from` to `to`, inclusive, with `history`. */
+/** Too many events to send: fetch `from` to `to`, inclusive, with `history`. */
 export interface Gap {
   room: RoomId;
   from: number;
