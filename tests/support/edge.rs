@@ -106,9 +106,16 @@ impl TestEdge {
     }
 
     pub fn start(limits: Limits, mode: WorkerMode, certificates: Option<Arc<Certificates>>) -> Self {
+        Self::start_prepared(IoWorkers::prepare(&limits, 1).unwrap(), mode, certificates)
+    }
+
+    pub fn at_full_load(limits: Limits) -> Self {
+        Self::start_prepared(IoWorkers::prepare(&limits, 1).unwrap().at_full_load(), WorkerMode::Hubbub, None)
+    }
+
+    fn start_prepared(prepared: hubbub_edge::Prepared, mode: WorkerMode, certificates: Option<Arc<Certificates>>) -> Self {
         loadtest::process::raise_open_files();
         let (events_tx, events) = mpsc::channel();
-        let prepared = IoWorkers::prepare(&limits, 1).unwrap();
         let queues = prepared.queues();
         let sink_batch_sizes = Arc::new(Mutex::new(Vec::new()));
         let lengths = sink_batch_sizes.clone();

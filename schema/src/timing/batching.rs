@@ -22,6 +22,9 @@ pub struct Batching {
 }
 
 impl Batching {
+    /// The state under a lasting full load.
+    pub const FULL: Self = Self { level: 1.0, measured_at_us: 0 };
+
     /// How long to wait now, if `longest` is the wait at full load.
     pub fn scale(self, longest: u64) -> u64 {
         (longest as f64 * self.level) as u64

@@ -15,10 +15,27 @@ const RUNTIME_PER_WORKER_MAX: u64 = 4;
 /// The longest that output waits for more output to the same connection, unless `limits.tick_ms` is lower.
 const WRITE_DELAY_MAX_MS: u32 = 150;
 
+#[derive(Clone)]
+pub(crate) enum LoadSource {
+    /// The worker's busy time, and that of the runtime if there is one.
+    Measured(Option<RuntimeMetrics>),
+    Full,
+}
+
+impl LoadSource {
+    /// The mean busy time of the runtime's threads.
+    fn runtime_busy(&self) -> Duration {
+        let Self::Measured(Some(runtime)) = self else { return Duration::ZERO };
+        let threads = runtime.num_workers();
+        let total: Duration = (0..threads).map(|thread| runtime.worker_total_busy_duration(thread)).sum();
+        total / threads as u32
+    }
+}
+
 pub(crate) struct Load {
     batching: Batching,
-    runtime: Option<RuntimeMetrics>,
-    /// The mean busy time of the runtime's threads at the last measurement.
+    source: LoadSource,
+    /// The runtime's busy time at the last measurement.
     runtime_busy: Duration,
     /// The worker's busy time since the last measurement.
     worker_busy: Duration,
@@ -27,11 +44,11 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    pub fn new(limits: &Limits, runtime: Option<RuntimeMetrics>) -> Self {
+    pub fn new(limits: &Limits, source: LoadSource) -> Self {
         Self {
-            batching: Batching::default(),
-            runtime_busy: runtime.as_ref().map_or(Duration::ZERO, mean_busy_time),
-            runtime,
+            batching: if matches!(source, LoadSource::Full) { Batching::FULL } else { Batching::default() },
+            runtime_busy: source.runtime_busy(),
+            source,
             worker_busy: Duration::ZERO,
             read_window_max_us: limits.read_window_us.into(),
             write_delay_max_us: u64::from(limits.tick_ms.min(WRITE_DELAY_MAX_MS)) * 1_000,
@@ -45,9 +62,12 @@ impl Load {
 
     /// Must be called before each iteration, so that the first one after a pause does not wait.
     pub fn update(&mut self, now_us: u64) {
+        if matches!(self.source, LoadSource::Full) {
+            return;
+        }
         self.batching.update(now_us, || {
             let worker_us = std::mem::take(&mut self.worker_busy).as_micros() as u64;
-            let total = self.runtime.as_ref().map_or(Duration::ZERO, mean_busy_time);
+            let total = self.source.runtime_busy();
             let runtime_us = total.saturating_sub(std::mem::replace(&mut self.runtime_busy, total)).as_micros() as u64;
             worker_us + runtime_us.min(worker_us * RUNTIME_PER_WORKER_MAX)
         });
@@ -67,18 +87,12 @@ impl Load {
     }
 }
 
-fn mean_busy_time(runtime: &RuntimeMetrics) -> Duration {
-    let threads = runtime.num_workers();
-    let total: Duration = (0..threads).map(|thread| runtime.worker_total_busy_duration(thread)).sum();
-    total / threads as u32
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn under_load(limits: &Limits, busy_percent: u64) -> (u64, u64) {
-        let mut load = Load::new(limits, None);
+        let mut load = Load::new(limits, LoadSource::Measured(None));
         for step in 1..=20_000 {
             load.record(Duration::from_micros(busy_percent));
             load.update(step * 100);

@@ -17,10 +17,11 @@ use hubbub_telemetry::logs::RequestId;
 use mio::Poll;
 use parking_lot::Mutex;
 use schema::wire::Format;
-use tokio::runtime::{Handle, RuntimeMetrics};
+use tokio::runtime::Handle;
 
 use super::WorkerEventSink;
 use super::addresses::{AddressPermit, Addresses, SocketKind};
+use super::load::LoadSource;
 use super::signal_limit::SignalLimit;
 use super::tls::Session;
 use super::users::Users;
@@ -68,8 +69,7 @@ pub(super) struct Shared {
     pub addresses: Arc<Addresses>,
     pub queues: Vec<WorkerQueue>,
     pub sink: WorkerEventSink,
-    /// Absent if the workers were started outside a runtime.
-    pub runtime: Option<RuntimeMetrics>,
+    pub load: LoadSource,
     pub started: Instant,
     pub stopping: AtomicBool,
     pub connections: AtomicUsize,
@@ -86,6 +86,7 @@ pub(super) struct WorkerHandle {
 }
 
 pub struct Prepared {
+    load: LoadSource,
     limits: Limits,
     polls: Vec<Poll>,
     handles: Vec<Arc<WorkerHandle>>,
@@ -103,7 +104,8 @@ pub struct IoWorkers {
 impl IoWorkers {
     /// Prepares `count` workers, normally one per core.
     pub fn prepare(limits: &Limits, count: u16) -> io::Result<Prepared> {
-        let mut prepared = Prepared { limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
+        let load = LoadSource::Measured(Handle::try_current().ok().map(|runtime| runtime.metrics()));
+        let mut prepared = Prepared { load, limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;
             let handle = Arc::new(WorkerHandle {
@@ -202,12 +204,16 @@ impl Prepared {
     pub fn queues(&self) -> Vec<WorkerQueue> {
         self.queues.clone()
     }
+    /// Makes the workers batch as they would on a full node, whatever their load.
+    pub fn at_full_load(self) -> Self {
+        Self { load: LoadSource::Full, ..self }
+    }
     pub fn start(self, sink: WorkerEventSink) -> io::Result<IoWorkers> {
         self.start_with_mode(WorkerMode::Hubbub, sink)
     }
 
     pub fn start_with_mode(self, mode: WorkerMode, sink: WorkerEventSink) -> io::Result<IoWorkers> {
-        let Self { limits, polls, handles, queues } = self;
+        let Self { load, limits, polls, handles, queues } = self;
         let anonymous_rate = |user_events_burst| {
             Users::new(&Limits { user_events_per_minute: limits.anonymous_requests_per_minute, user_events_burst, ..Limits::default() })
         };
@@ -227,7 +233,7 @@ impl Prepared {
             mode,
             queues,
             sink,
-            runtime: Handle::try_current().ok().map(|runtime| runtime.metrics()),
+            load,
             started: Instant::now(),
             stopping: AtomicBool::new(false),
             connections: AtomicUsize::new(0),

@@ -147,7 +147,7 @@ impl IoWorker {
     pub fn new(worker_index: u16, shared: Arc<Shared>, handle: Arc<WorkerHandle>, poll: Poll) -> Self {
         let commands = shared.queues[usize::from(worker_index)].clone();
         Self {
-            load: Load::new(&shared.limits, shared.runtime.clone()),
+            load: Load::new(&shared.limits, shared.load.clone()),
             write_delay_us: 0,
             held: HeldWrites::default(),
             read_window: ReadWindow::new(shared.limits.read_window_us),

@@ -1,0 +1,92 @@
+//! An I/O worker at full load, which reads in windows and holds its writes back.
+
+use actors::worker_queue::{EncodedEvent, WorkerCommand};
+use hubbub_config::limits::Limits;
+use hubbub_edge::WorkerEvent;
+use schema::server::Done;
+use schema::{ClientEvent, CloseCode, ServerEvent};
+
+use crate::support::edge::{TestEdge, message, room, user};
+
+#[test]
+fn requests_of_many_connections_arrive_once_and_in_order_and_are_answered() {
+    let edge =
+        TestEdge::at_full_load(Limits { read_window_us: 10_000, tick_ms: 10, user_events_per_minute: 1_000_000, ..Limits::default() });
+    let mut members: Vec<_> = (1..=60).map(|number| edge.member(user(number), &[])).collect();
+    for id in 1..=40 {
+        for (client, _) in &mut members {
+            client.send_text(&format!(r#"{{"history":{{"id":{id},"room":"{}"}}}}"#, room(1)));
+        }
+        for _ in &members {
+            let WorkerEvent::Event { connection, event: ClientEvent::History(request), .. } = edge.next_worker_event() else {
+                panic!("expected a request")
+            };
+            assert_eq!(request.id, id);
+            let done = Done { id, room: None, seq: None, ordinal: None, at: None };
+            edge.send_command(WorkerCommand::Send { connection, event: EncodedEvent::new(ServerEvent::Ok(done)) });
+        }
+        for (client, _) in &mut members {
+            assert!(matches!(client.event(), ServerEvent::Ok(done) if done.id == id));
+        }
+    }
+    assert!(edge.has_no_events());
+}
+
+fn batch(seq: u64, text: &str) -> WorkerCommand {
+    WorkerCommand::Batch { room: room(1), events: vec![message(room(1), seq, text)], removed: None }
+}
+
+fn seq_of(event: ServerEvent) -> u64 {
+    let ServerEvent::Event(event) = event else { panic!("expected an event, got {event:?}") };
+    event.seq
+}
+
+#[test]
+fn held_events_arrive_without_further_traffic_and_precede_larger_ones_and_a_close() {
+    let edge = TestEdge::at_full_load(Limits { coalesce_bytes_max: 2_000, ..Limits::default() });
+    let (mut client, connection) = edge.member(user(1), &[room(1)]);
+    edge.send_command(batch(1, "held"));
+    assert_eq!(seq_of(client.event()), 1);
+    for (seq, bytes) in [(2, 1), (3, 1), (4, 3_000), (5, 1)] {
+        edge.send_command(batch(seq, &"x".repeat(bytes)));
+        // The worker handles each batch in an iteration of its own.
+        edge.subscriptions(connection);
+    }
+    edge.send_command(WorkerCommand::Close { connection, code: CloseCode::Drain });
+    assert_eq!([(); 4].map(|()| seq_of(client.event())), [2, 3, 4, 5]);
+    assert_eq!(client.close_code(), CloseCode::Drain.number());
+}
+
+#[test]
+fn output_held_for_a_closed_connection_does_not_reach_its_successor() {
+    let edge = TestEdge::at_full_load(Limits::default());
+    let (client, connection) = edge.member(user(1), &[room(1)]);
+    edge.send_command(batch(1, "for the first user"));
+    edge.subscriptions(connection);
+    drop(client);
+    assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { .. }));
+    let (mut client, successor) = edge.member(user(2), &[room(1)]);
+    assert_eq!(successor.index, connection.index);
+    edge.send_command(batch(2, "for the second user"));
+    assert_eq!(seq_of(client.event()), 2);
+}
+
+#[test]
+fn a_client_that_stops_reading_gets_whole_frames_in_order_and_then_behind() {
+    let edge = TestEdge::at_full_load(Limits::default());
+    let (mut client, connection) = edge.member(user(1), &[room(1)]);
+    let text = "x".repeat(3_000);
+    for seq in 1..=6_000 {
+        edge.send_command(batch(seq, &text));
+        edge.subscriptions(connection);
+    }
+    let mut received = 0;
+    let last = loop {
+        match client.event() {
+            ServerEvent::Event(event) => assert_eq!(event.seq, received + 1),
+            other => break other,
+        }
+        received += 1;
+    };
+    assert!(received > 0 && matches!(last, ServerEvent::Behind(_)), "{last:?} after {received}");
+}
