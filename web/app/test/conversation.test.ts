@@ -1,6 +1,19 @@
 // The decisions behind the conversation view: read marker, system lines, typed names and the cache.
 
-import { EMPTY_LOG, eventAt, mergePage, SYSTEM_USER, type Event, type EventBody, type Role, type Room, type RoomState } from '@hubbub/sdk';
+import {
+  EMPTY_LOG,
+  eventAt,
+  marksOf,
+  mergeTotals,
+  standing,
+  mergePage,
+  SYSTEM_USER,
+  type Event,
+  type EventBody,
+  type Role,
+  type Room,
+  type RoomState,
+} from '@hubbub/sdk';
 import { expect, test } from 'vitest';
 import { journal, page, ROOM, user } from '../../sdk/test/world';
 import { roomsToCache, toStored } from '../src/model/cache';
@@ -124,6 +137,12 @@ test('the cache holds the reading position and the newest messages', () => {
 test('reactions do not push messages out of the cache', () => {
   const stored = toStored(state, logOf(journal([post(1), ...Array.from({ length: 500 }, () => reaction)])));
   expect([eventAt(stored.compact!, 2)?.seq, stored.log]).toEqual([2, EMPTY_LOG]);
+});
+
+test('a log with reaction totals is cached where older clients do not look', () => {
+  const totals = [{ emoji: '👍', count: 900, users: [] }];
+  const stored = toStored(state, mergeTotals(logOf(journal([post(1)])), [{ seq: 2, as_of: 2, totals }], 'me'));
+  expect([standing(marksOf(structuredClone(stored.totalled!), 2)), stored.log, stored.compact]).toEqual([totals, EMPTY_LOG, undefined]);
 });
 
 test('of many rooms, the open one and the most recent are cached', () => {

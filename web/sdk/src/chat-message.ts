@@ -3,8 +3,9 @@
 import { PAGE_DEFAULT, PAGE_MAX } from './core-limits';
 import { messageOf } from './events';
 import { EMPTY_LOG, marksOf, mergeCompactPage } from './log';
-import { standing, type Reaction } from './marks';
-import type { Event, HistoryQuery, Message, Page } from './types';
+import { mergePageTotals } from './reaction-log';
+import { standing, type Reaction } from './reactions';
+import type { Event, HistoryQuery, Message, Page, UserId } from './types';
 
 /** A message with its room, position, time and author. In an encrypted room, `text` is a placeholder and `encrypted` is set. */
 export type ChatMessage = Omit<Event, 'body'> &
@@ -43,14 +44,18 @@ export function chatMessageOf(event: Event): ChatMessage | null {
 }
 
 /** Reads compact pages backwards until it has `limit` messages or reaches the start of the room. */
-export async function readHistory(fetchPage: (query: HistoryQuery) => Promise<Page>, options: HistoryOptions): Promise<HistoryPage> {
+export async function readHistory(
+  fetchPage: (query: HistoryQuery) => Promise<Page>,
+  options: HistoryOptions,
+  me: () => UserId,
+): Promise<HistoryPage> {
   const { limit = PAGE_DEFAULT } = options;
   if (!Number.isInteger(limit) || limit < 1) throw new RangeError('`limit` must be a positive integer');
   let before = options.before ?? undefined;
   let messages: ChatMessage[] = [];
   while (messages.length < limit) {
     const page = await fetchPage({ before, limit: Math.min(limit - messages.length, PAGE_MAX) });
-    const log = mergeCompactPage(EMPTY_LOG, page);
+    const log = mergeCompactPage(mergePageTotals(EMPTY_LOG, page, me()), page);
     const older = page.events.flatMap((event) => {
       const message = chatMessageOf(event);
       const marks = marksOf(log, event.seq);

@@ -13,9 +13,9 @@ import { SYSTEM_USER } from './events';
 import { NIL, uuidv7 } from './ids';
 import type { Link } from './link';
 import { EMPTY_LOG, marksOf } from './log';
-import { spellingsOf } from './marks';
 import { MemoryOutbox, Outbox, type Entry, type OutboxOptions, type OutboxStore } from './outbox';
 import { presenceRequests, type PresenceRequests } from './presence';
+import { spellingsOf } from './reactions';
 import { readMarkers, type ReadMarkers } from './read-markers';
 import type { RecentRooms } from './recent-rooms';
 import { reads } from './rest';
@@ -113,13 +113,14 @@ export class Client extends Emitter<ClientEvents> {
     this.shared = share ? new SharedLink({ ...options, direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share }) : null;
     this.connection = this.shared ?? direct;
     // After `behind`, the room's log and ordered delivery need the same pages.
-    const history = sharePending((query: { room: RoomId } & HistoryQuery) => this.connection.history(query));
+    const history = sharePending((query: { room: RoomId } & HistoryQuery) => this.connection.history({ ...query, totals: true }));
     this.rooms = new Rooms({
       history: (query) => retry(() => history(query)),
       backlog: (query) => history(query).then((page) => this.confirmPage(page)),
       positions: options.positions,
       maxCachedEvents: options.maxCachedEvents,
-      compactHistory: options.compactHistory ? (room, query) => retry(() => this.rest.compactPage(room, query)) : undefined,
+      compactHistory: options.compactHistory ? (room, query) => this.compactPage(room, query) : undefined,
+      reactionTotals: (room, seqs) => this.rest.reactionTotals(room, seqs),
       stateHash: async (room, from, to) => {
         const answer = await this.connection.request('state_hash', { room, from, to });
         return 'state_hash' in answer ? answer.state_hash.hash : '';
@@ -206,7 +207,11 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Reads a page of messages over REST, so it needs no connection. It does not change the room's log. */
   history(room: RoomId, options: HistoryOptions = {}): Promise<HistoryPage> {
-    return readHistory((query) => retry(() => this.rest.compactPage(room, query)), options);
+    return readHistory((query) => this.compactPage(room, query), options, () => this.auth.tokens?.user ?? this.rooms.me);
+  }
+
+  private compactPage(room: RoomId, query: HistoryQuery): Promise<Page> {
+    return retry(() => this.rest.compactPage(room, { ...query, totals: true }));
   }
 
   /** Queues a message, and resolves once it is in the outbox. `stored` waits for the server. `reply` is the seq of a message to quote. */

@@ -3,6 +3,7 @@
 import { SYSTEM_USER } from './events';
 import { lastOf, type RoomLog } from './log';
 import { NO_MARKS, targetOf } from './marks';
+import { isTextEmoji, withoutErased } from './reactions';
 import type { Event, RoomState, UserId } from './types';
 import { raiseRead } from './unread';
 
@@ -13,28 +14,16 @@ const ERASURE = '65726173-6564';
 
 /** Drops the content that the server itself deleted, redacted or dropped in `events`, so that no copy stays in memory or in a cache. */
 export function eraseRemoved(log: RoomLog, events: readonly Event[]): RoomLog {
-  const erasedUsers = new Set(events.filter(({ body, cmid }) => body === 'erased' && cmid.startsWith(ERASURE)).map(({ user }) => user));
-  return eraseMessages(erasedUsers.size > 0 ? eraseReactions(log, erasedUsers) : log, events);
+  const removals = events.filter(({ body, cmid }) => body === 'erased' && cmid.startsWith(ERASURE));
+  return eraseMessages(removals.length > 0 ? eraseReactions(log, new Map(removals.map(({ user, seq }) => [user, seq]))) : log, events);
 }
 
-/** The server erases only such reactions, and the state hash covers the others. */
-const isTextReaction = ({ body }: Event): boolean =>
-  typeof body !== 'string' && 'react' in body && /\p{Alphabetic}|\p{N}.*\p{N}/u.test(body.react.emoji);
+const isTextReaction = ({ body }: Event): boolean => typeof body !== 'string' && 'react' in body && isTextEmoji(body.react.emoji);
 
 /** The removal of a text reaction is erased too, and so names no reaction. An erased user loses them all. */
-function eraseReactions(log: RoomLog, users: ReadonlySet<UserId>): RoomLog {
+function eraseReactions(log: RoomLog, users: ReadonlyMap<UserId, number>): RoomLog {
   const erase = (event: Event): Event => (users.has(event.user) && isTextReaction(event) ? { ...event, body: 'erased' } : event);
-  const marks = new Map(log.marks);
-  for (const [target, known] of marks) {
-    const reactions = new Map(known.reactions);
-    for (const [emoji, reactors] of reactions) {
-      const others = new Map([...reactors].filter(([user]) => !users.has(user)));
-      if (others.size === reactors.size) continue;
-      if (others.size > 0) reactions.set(emoji, others);
-      else reactions.delete(emoji);
-      marks.set(target, { ...known, reactions });
-    }
-  }
+  const marks = new Map(Array.from(log.marks, ([target, known]) => [target, withoutErased(known, users)]));
   return { ...log, marks, spans: log.spans.map((span) => ({ ...span, events: span.events.map(erase) })) };
 }
 

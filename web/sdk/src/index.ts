@@ -59,7 +59,9 @@ export {
   type RoomLog,
   type Span,
 } from './log';
-export { emojiKey, isPinned, mark, NO_MARKS, standing, targetOf, type Edit, type Marks, type Reaction } from './marks';
+export { isPinned, mark, NO_MARKS, targetOf, type Edit, type Marks } from './marks';
+export { mergeTotals } from './reaction-log';
+export { emojiKey, standing, type Reaction } from './reactions';
 export { editUnsent, ownEvent } from './edit-unsent';
 export { FILE_LOST, OutboxFiles } from './outbox-files';
 export type { PendingUpload } from './pending-uploads';

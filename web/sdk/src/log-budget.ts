@@ -9,6 +9,7 @@ export interface LogBudget {
   enforce(): void;
   /** Exempts rooms until the returned function is called. */
   retain(rooms: readonly RoomId[]): () => void;
+  isRetained(room: RoomId): boolean;
   /** Exempts a room while it is among the most recently read. */
   onRead(room: RoomId): void;
 }
@@ -54,6 +55,7 @@ export function logBudget(sizeOf: (room: RoomId) => number, evict: (room: RoomId
         hold.forEach(update);
       };
     },
+    isRetained: (room) => [...holds].some((hold) => hold !== read && hold.has(room)),
     onRead(room) {
       read.delete(room);
       const [oldest] = read.add(room);

@@ -1,19 +1,18 @@
 // What later events said about a message: edits, deletion, reactions, pin. Pure.
 // Order does not matter: per (kind, user, emoji) the higher seq wins, and a deletion is final. So pages and live events may meet in any order.
 
+import { withReaction, type ReactionMarks } from './reactions';
 import type { Custom, Event, Message, UserId } from './types';
 
 /** An encrypted edit has an empty `text`, and the `event` to decrypt. */
 export interface Edit { seq: number; at: number; text: string; event?: Event }
-export interface Marks {
+export interface Marks extends ReactionMarks {
   /** Rising seq; the last one is what the message says now. May lack early ones: a page tells only the last. */
   readonly edits: readonly Edit[];
   readonly deleted: { seq: number; user: UserId; reason?: string | null } | null;
   readonly pin: { seq: number; on: boolean; user: UserId } | null;
   /** The latest replacement of the message's custom data. */
   readonly custom?: { seq: number; custom: Custom };
-  /** By emoji, then by user. */
-  readonly reactions: ReadonlyMap<string, ReadonlyMap<UserId, { seq: number; on: boolean }>>;
 }
 
 export const NO_MARKS: Marks = { edits: [], deleted: null, pin: null, reactions: new Map() };
@@ -48,43 +47,10 @@ export function mark(marks: Marks, event: Event): Marks {
   if ('pin' in body) {
     return marks.pin && marks.pin.seq >= seq ? marks : { ...marks, pin: { seq, on: body.pin.on, user } };
   }
-  if ('react' in body) {
-    const { emoji, on } = body.react;
-    const users = marks.reactions.get(emoji);
-    const known = users?.get(user);
-    if (known && known.seq >= seq) return marks;
-    const reactions = new Map(marks.reactions);
-    reactions.set(emoji, new Map(users).set(user, { seq, on }));
-    return { ...marks, reactions };
-  }
-  return marks;
+  return 'react' in body ? withReaction(marks, event, body.react.emoji, body.react.on) : marks;
 }
 
 /** The message with its current custom data. */
 export const withCustom = (message: Message, marks: Marks): Message => (marks.custom ? { ...message, custom: marks.custom.custom } : message);
-
-export interface Reaction { emoji: string; users: UserId[] }
-
-/** Spellings with the same key are one reaction: they differ only in variation selectors. */
-export const emojiKey = (emoji: string): string => emoji.replace(/\ufe0e|\ufe0f/g, '');
-
-/** Keeps only the selectors that make a symbol display as an emoji. */
-const displayed = (emoji: string): string => emoji.replace(/(?<=.)\ufe0e|(?<=\p{Emoji_Presentation})\ufe0f/gu, '');
-
-/** The reactions that stand, the oldest first. Spellings of one emoji are merged, and each user counts once. */
-export function standing(marks: Marks): Reaction[] {
-  if (marks.deleted) return [];
-  const all = [...marks.reactions].flatMap(([emoji, users]) => [...users].flatMap(([user, { seq, on }]) => (on ? { emoji: displayed(emoji), user, seq } : [])));
-  const merged = new Map<string, { emoji: string; users: Set<UserId> }>();
-  for (const { emoji, user } of all.sort((a, b) => a.seq - b.seq)) {
-    const known = merged.get(emojiKey(emoji)) ?? { emoji, users: new Set<UserId>() };
-    merged.set(emojiKey(emoji), { emoji: emoji.length > known.emoji.length ? emoji : known.emoji, users: known.users.add(user) });
-  }
-  return Array.from(merged.values(), ({ emoji, users }) => ({ emoji, users: [...users] }));
-}
-
-/** The stored spellings of `emoji` that `user` has reacted with. */
-export const spellingsOf = (marks: Marks, user: UserId, emoji: string): string[] =>
-  [...marks.reactions].flatMap(([stored, users]) => (emojiKey(stored) === emojiKey(emoji) && users.get(user)?.on ? stored : []));
 
 export const isPinned = (marks: Marks): boolean => !marks.deleted && marks.pin?.on === true;

@@ -1,13 +1,15 @@
 // The REST side: one function that asks, with the access token, and turns problem+json into an error with the code of the one table.
 
+import type { RequestError } from './codes';
 import { decodePage } from './events';
 import { LEVEL } from './generated/types';
 import { queryString, readError, readJson, send } from './http';
 import type {
   ChannelEntry, Device, MemberEntry, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
+  Pins, ReactionPage, RoomReactions,
 } from './types';
 
-export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | undefined>; native?: boolean; keepalive?: boolean; carriesProof?: boolean }
+export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | boolean | undefined>; native?: boolean; keepalive?: boolean; carriesProof?: boolean }
 export type Ask = <T>(path: string, asking?: Asking) => Promise<T>;
 
 const TIMEOUT_MS = 15_000;
@@ -35,6 +37,15 @@ export async function ask<T>(base: string, path: string, access: string | null, 
   });
 }
 
+/** Reads a page that may ask for reactions as `totals`. A 0.6.0 node refuses that, and is asked again for single reactions. */
+export function askPage<T>(ask: Ask, path: string, { totals, ...query }: NonNullable<Asking['query']>): Promise<T> {
+  if (!totals) return ask(path, { query });
+  return ask<T>(path, { query: { ...query, totals } }).catch((error: Partial<RequestError>) => {
+    if (error.code !== 'bad_request') throw error;
+    return ask<T>(path, { query });
+  });
+}
+
 /** Every list and look-up that the app needs. */
 export const reads = (ask: Ask) => ({
   me: () => ask<Profile>('/v1/me'),
@@ -55,10 +66,16 @@ export const reads = (ask: Ask) => ({
     ask<{ channels: ChannelEntry[]; cursor?: string }>(`/v1/workspaces/${workspace}/channels`, { query: { cursor, limit: 200 } }),
   receipts: (room: RoomId, cursor?: string) =>
     ask<{ receipts: ReceiptEntry[]; cursor?: string }>(`/v1/rooms/${room}/receipts`, { query: { cursor, limit: 200 } }),
-  pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100, level: LEVEL } }),
+  pins: (room: RoomId, cursor?: string, { totals }: { totals?: boolean } = {}) => askPage<Pins>(ask, `/v1/rooms/${room}/pins`, { cursor, limit: 100, level: LEVEL, totals }),
+  /** A page of everybody who has reacted to a message, or only with `emoji`. */
+  reactions: (room: RoomId, seq: number, query: { emoji?: string; cursor?: string; limit?: number } = {}) =>
+    ask<ReactionPage>(`/v1/rooms/${room}/messages/${seq}/reactions`, { query }),
+  /** The current totals of up to 200 messages. */
+  reactionTotals: (room: RoomId, seqs: readonly number[]) =>
+    ask<RoomReactions>(`/v1/rooms/${room}/reactions`, { query: { seqs: seqs.join(',') } }).then((found) => found.reactions),
   putMember: (room: RoomId, user: UserId, key: string) => ask<void>(`/v1/rooms/${room}/members/${user}`, { method: 'PUT', body: {}, key }),
   page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query: { level: LEVEL, ...query } }).then(decodePage),
-  compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true', level: LEVEL } }).then(decodePage),
+  compactPage: (room: RoomId, query: HistoryQuery) => askPage<Page>(ask, `/v1/rooms/${room}/messages`, { ...query, compact: 'true', level: LEVEL }).then(decodePage),
 });
 
 export type { Tokens };

@@ -8,10 +8,12 @@ import { eraseRemoved, skipExpired } from './expiry';
 import { roleGiven } from './join-search';
 import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, noteHead, sizeOf, spanAt, trim, type RoomLog } from './log';
 import { logBudget, type LogBudget } from './log-budget';
+import { boundReactions, mergePageTotals, mergeTotals } from './reaction-log';
+import { reactionRefresh, type ReactionRefresh } from './reaction-refresh';
 import { sharePending } from './retry';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
-import type { Event, HistoryQuery, OlderUnread, Page, ReadCount, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
+import type { Event, HistoryQuery, MessageReactions, OlderUnread, Page, ReadCount, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
 
 export interface Room {
   readonly state: RoomState;
@@ -35,6 +37,8 @@ export interface RoomsOptions {
   compactHistory?: (room: RoomId, query: HistoryQuery) => Promise<Page>;
   /** Fetches missed events for `event` listeners, without retries. Defaults to `history`. */
   backlog?: RoomsOptions['history'];
+  /** Fetches the current totals of messages, which make estimated reaction counts exact. */
+  reactionTotals?: (room: RoomId, seqs: number[]) => Promise<MessageReactions[]>;
   /** Where `event` continues. */
   positions?: Positions;
   /** See `ClientOptions`. */
@@ -84,6 +88,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   private readonly options: RoomsOptions;
   private readonly delivery: Delivery;
   private readonly budget: LogBudget;
+  private readonly refresh?: ReactionRefresh;
   private readonly evicted = new Set<RoomId>();
 
   constructor(options: RoomsOptions) {
@@ -104,6 +109,11 @@ export class Rooms extends Emitter<RoomsEvents> {
       this.evicted.add(room);
       this.change(room, (was) => ({ ...was, log: trim(was.log, 1, was.log.head) }));
     }, options.maxCachedEvents);
+    this.refresh = options.reactionTotals && reactionRefresh({
+      shownLog: (room) => (this.budget.isRetained(room) ? this.all.get(room)?.log : undefined),
+      fetch: options.reactionTotals,
+      onTotals: (room, entries) => this.setReactions(room, entries),
+    });
   }
 
   /** Adds a listener, and returns a function that removes it. */
@@ -122,14 +132,17 @@ export class Rooms extends Emitter<RoomsEvents> {
     return { installation: this.installation, rooms: this.delivery.takeChanges() };
   }
 
-  /** Exempts the logs of these rooms from `maxCachedEvents`, until the returned function is called. */
+  /** Exempts the logs of these rooms from `maxCachedEvents` and keeps their reaction counts exact, until the returned function is called. */
   retain(...rooms: RoomId[]): () => void {
-    return this.budget.retain(rooms);
+    const release = this.budget.retain(rooms);
+    for (const room of rooms) this.refresh?.check(room);
+    return release;
   }
 
   /** The connection has ended: `event` pauses until the next `greet`. */
   pause(): void {
     this.delivery.pause();
+    this.refresh?.setOnline(false);
   }
 
   /** What `hello` claims to have, the most recently active room first. A shortened `ready` needs `withEmptyLogs` to list every room. */
@@ -155,6 +168,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.installation = ready.installation;
     this.me = ready.user;
     this.early = [];
+    this.refresh?.setOnline(true);
     const named = new Set(ready.rooms.map((state) => state.room));
     // A room with a saved position was lost while no client was running, unless `ready` is shortened.
     const known = new Set([...this.all.keys(), ...(this.isPartial ? [] : Object.keys(this.delivery.positions()))]);
@@ -163,6 +177,7 @@ export class Rooms extends Emitter<RoomsEvents> {
       const before = this.all.get(state.room);
       if (before && state.head - contiguousSeq(before.log) > 100) this.away.add(state.room);
       this.take(state, { viewers: 0 });
+      this.refresh?.check(state.room);
     }
     this.delivery.onReady(ready, this.isPartial);
   }
@@ -243,7 +258,9 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   private merge(room: RoomId, page: Page, merge: typeof mergePage, keep: number): void {
     this.noteEncryption(page);
-    this.change(room, (was) => ({ ...was, log: this.bounded(eraseRemoved(merge(was.log, page), [...page.events, ...page.marks]), keep || page.from) }));
+    const events = [...page.events, ...page.marks];
+    this.change(room, (was) => ({ ...was, log: this.settled(merge(mergePageTotals(was.log, page, this.me), page), events, keep || page.from) }));
+    this.refresh?.check(room);
     this.emit('page', page);
     this.delivery.advance(room);
     this.budget.enforce();
@@ -255,8 +272,9 @@ export class Rooms extends Emitter<RoomsEvents> {
     return page;
   }
 
-  /** Where spans may be compact, edits and reactions are evicted before messages. */
-  private bounded(log: RoomLog, keep: number): RoomLog {
+  /** Erases what `events` removed, and bounds the log. Where spans may be compact, edits and reactions are evicted before messages. */
+  private settled(merged: RoomLog, events: readonly Event[], keep: number): RoomLog {
+    const log = boundReactions(eraseRemoved(merged, events), events, this.me);
     const trimmed = trim(log, LOG_EVENTS_MAX, keep);
     return trimmed === log || !this.options.compactHistory ? trimmed : trim({ ...log, spans: log.spans.map(withoutMarks) }, LOG_EVENTS_MAX, keep);
   }
@@ -292,6 +310,12 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.change(room, (was) => ({ ...was, state: { ...was.state, draft: text } }));
   }
 
+  /** Takes the `reactions` of a page that was fetched elsewhere, such as a thread's, so that they are kept current too. */
+  setReactions(room: RoomId, entries: readonly MessageReactions[]): void {
+    this.change(room, (was) => ({ ...was, log: mergeTotals(was.log, entries, this.me) }));
+    this.refresh?.check(room);
+  }
+
   setReceipts(room: RoomId, entries: ReceiptEntry[]): void {
     this.onRead(room, entries.map((entry) => ({ ...entry, ordinal: 0 })));
   }
@@ -316,8 +340,9 @@ export class Rooms extends Emitter<RoomsEvents> {
     if (roleGiven(event, this.me) === null && event.seq >= was.state.head) return this.remove(event.room);
     const state = advance(was.state, event, this.me);
     this.noteGap(event.room, event.seq - 1);
-    const log = this.bounded(eraseRemoved(apply(was.log, event), [event]), event.seq);
+    const log = this.settled(apply(was.log, event), [event], event.seq);
     this.put(event.room, { ...was, state, log });
+    if (log.marks !== was.log.marks) this.refresh?.check(event.room);
     this.emit('live', event);
     this.delivery.advance(event.room);
     if (was.log.spans.length > 0 && !spanAt(log, event.seq - 1) && event.seq > 1) this.mend(event.room);

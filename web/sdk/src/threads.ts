@@ -2,7 +2,7 @@
 
 import type { Client } from './client';
 import { SYSTEM_USER } from './events';
-import type { Ask } from './rest';
+import { askPage, type Ask } from './rest';
 import type {
   FollowedThreads,
   RoomId,
@@ -33,9 +33,9 @@ export class ThreadsApi {
     return (await this.ask<ThreadSummaries>(`/v1/rooms/${room}/threads`, { query: { from, to } })).threads;
   }
 
-  /** The root and the newest replies. The cursor leads to older ones. */
-  thread(room: RoomId, root: number, paging: Paging = {}): Promise<ThreadPage> {
-    return this.ask(`/v1/rooms/${room}/threads/${root}`, { query: { ...paging } });
+  /** The root and the newest replies. The cursor leads to older ones. With `totals`, reactions come as totals and not in `marks`. */
+  thread(room: RoomId, root: number, paging: Paging & { totals?: boolean } = {}): Promise<ThreadPage> {
+    return askPage(this.ask, `/v1/rooms/${room}/threads/${root}`, { ...paging });
   }
 
   follow(room: RoomId, root: number, on: boolean = true): Promise<void> {

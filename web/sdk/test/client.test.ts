@@ -86,9 +86,9 @@ test('spellings of an emoji are one reaction, and removal clears each', async ()
     ] as const
   ).forEach(([emoji, by], n) => receive({ event: event(3 + n, { react: { target: 2, emoji, on: true } }, by) }));
   expect(standing(marksOf(client.rooms.all.get(ROOM)!.log, 2))).toEqual([
-    { emoji: '👍', users: [user(0), user(1)] },
-    { emoji: '👍🏽', users: [user(0)] },
-    { emoji: '❤\ufe0f', users: [user(1), user(2)] },
+    { emoji: '👍', count: 2, users: [user(0), user(1)] },
+    { emoji: '👍🏽', count: 1, users: [user(0)] },
+    { emoji: '❤\ufe0f', count: 2, users: [user(1), user(2)] },
   ]);
   await client.react(ROOM, 2, '👍', false);
   expect(client.outbox.entries.map(({ act }) => act)).toEqual(

@@ -22,7 +22,11 @@ test('the latest edit replaces the data, in any order of arrival', () => {
 
 test('a page of history has the current data', async () => {
   const page = { room: 'room', from: 1, to: 1, head: 3, ordinal: 1, events: [event(1, { message: offer })], marks: edits };
-  const { messages } = await readHistory(async () => page, {});
+  const { messages } = await readHistory(
+    async () => page,
+    {},
+    () => 'me',
+  );
   expect(messages.map(({ custom }) => custom)).toEqual([{ price: 35 }]);
 });
 

@@ -5,7 +5,7 @@ import { SYSTEM_USER } from '../src/events';
 import { eraseRemoved } from '../src/expiry';
 import { foldOf } from '../src/fold';
 import { apply, EMPTY_LOG, marksOf, type RoomLog } from '../src/log';
-import { standing } from '../src/marks';
+import { standing } from '../src/reactions';
 import type { Event } from '../src/types';
 import { MessageList } from '../src/viewer/messages';
 
@@ -66,7 +66,7 @@ test("an erased removal drops the reactions of an erased user, and nobody else's
   };
   expect(standing(marksOf(after('5'), 2))).toHaveLength(2);
   const log = after('65726173-6564-8000-8000-000000000000');
-  expect(standing(marksOf(log, 2))).toEqual([{ emoji: '👍', users: ['bob'] }]);
+  expect(standing(marksOf(log, 2))).toEqual([{ emoji: '👍', count: 1, users: ['bob'] }]);
   expect(log.spans[0]!.events.slice(2).map(({ body }) => body)).toEqual(['erased', other.body, 'erased']);
 });
 

@@ -3,7 +3,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { apply, contiguousSeq, EMPTY_LOG, lastOf, liveSpan, marksOf, mergePage, missing, noteHead, trim, type RoomLog } from '../src/log';
-import { isPinned, standing } from '../src/marks';
+import { isPinned } from '../src/marks';
+import { standing } from '../src/reactions';
 import type { Event } from '../src/types';
 import { journal, page } from './world';
 

@@ -60,7 +60,7 @@ test.for(vectors.timelines)('timeline: $name', ({ journal, steps, pending = [], 
     custom,
     edited: edited || undefined,
     pinned: pinned || undefined,
-    reactions: reactions.length > 0 ? reactions : undefined,
+    reactions: reactions.length > 0 ? reactions.map(({ emoji, users }) => ({ emoji, users })) : undefined,
   }));
   expect(messages).toEqual(expected);
 });

@@ -58,7 +58,7 @@ async function fetchPage(client: Client, query: { room: string; before?: number 
   for (;;) {
     signal.throwIfAborted();
     try {
-      return await client.connection.history({ ...query, limit: PAGE_EVENTS });
+      return await client.connection.history({ ...query, limit: PAGE_EVENTS, totals: true });
     } catch (error) {
       if (!(error instanceof RequestError) || !error.temporary) throw error;
       await new Promise((resolve) => setTimeout(resolve, error.retryAfterMs ?? RETRY_MS));

@@ -15,7 +15,7 @@ function mayBeSticker({ seq, file: { attachment } }: SharedFile, all: readonly S
 
 async function isSticker(client: Client, room: RoomId, seq: number): Promise<boolean> {
   const log = client.rooms.all.get(room)?.log;
-  const event = (log && eventAt(log, seq)) ?? (await client.connection.history({ room, after: seq - 1, limit: 1 })).events[0];
+  const event = (log && eventAt(log, seq)) ?? (await client.connection.history({ room, after: seq - 1, limit: 1, totals: true })).events[0];
   return Boolean(event && messageOf(event)?.attachments?.[0]?.sticker);
 }
 

@@ -5,8 +5,8 @@ import type { Entry, Profile, Room, RoomLog, RoomState, Span } from '@hubbub/sdk
 import { EMPTY_LOG, excerpt, lastOf, spanAt, withoutMarks } from '@hubbub/sdk';
 
 export interface Session { user: string; installation: string; profile: Profile | null }
-/** A log with compact spans is stored as `compact`, where an older client, which would misread it, does not look. */
-export interface KeptRoom { room: string; state: RoomState; log: RoomLog; compact?: RoomLog }
+/** A log with compact spans is stored as `compact`, and one with reaction totals as `totalled`, where older clients, which would misread them, do not look. */
+export interface KeptRoom { room: string; state: RoomState; log: RoomLog; compact?: RoomLog; totalled?: RoomLog }
 
 interface Schema extends DBSchema {
   session: { key: 'now'; value: Session };
@@ -53,7 +53,7 @@ export class Cache {
     const [session, rooms, people] = await Promise.all([
       read.objectStore('session').get('now'), read.objectStore('rooms').getAll(undefined, KEPT_ROOMS_MAX), read.objectStore('people').getAll(undefined, KEPT_PEOPLE_MAX),
     ]);
-    return session && { session, rooms: rooms.map((room) => ({ ...room, log: room.compact ?? room.log })), people };
+    return session && { session, rooms: rooms.map((room) => ({ ...room, log: room.totalled ?? room.compact ?? room.log })), people };
   }
   /** Committed at once: a page that is being left does not live to do it. */
   async keepRooms(rooms: { state: RoomState; log: RoomLog }[]): Promise<void> {
@@ -101,5 +101,6 @@ export function toStored(state: RoomState, log: RoomLog): KeptRoom {
   const spans = !older || older.from >= newest.from ? [newest] : lastOf(older) + 1 < newest.from ? [older, newest] : [around(last, log.head, 2 * KEPT_EVENTS_MAX)];
   const marks = new Map([...log.marks].filter(([target]) => spans.some((span) => span.from <= target && target <= lastOf(span))));
   const cut = { ...log, spans, marks };
+  if ([...marks.values()].some(({ tally }) => tally)) return { room: state.room, state, log: EMPTY_LOG, totalled: cut };
   return { room: state.room, state, ...(spans.some((span) => span.to !== undefined) ? { log: EMPTY_LOG, compact: cut } : { log: cut }) };
 }

@@ -1,6 +1,6 @@
 // The contents of a message's menu, in groups from the most common actions to the destructive ones.
 
-import { isPinned } from '@hubbub/sdk';
+import { isPinned, standing } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { recentEmoji } from '../components/EmojiPicker';
 import { Icon, type IconName } from '../components/Icon';
@@ -73,6 +73,7 @@ export function MessageActions({ view, shown, onShow }: { view: View; shown: Sho
         {exists && canPin && item('pin', say(pinned ? 'message.unpin' : 'message.pin'), () => actions.pin(event, !pinned))}
       </div>
       <div className="menu-group">
+        {standing(marks).length > 0 && item('smile', say('reactions.title'), () => onShow({ ...shown, what: 'reactions' }))}
         {item('eye', say('receipts.title'), () => onShow({ ...shown, what: 'receipts' }))}
         {registered('details')}
       </div>

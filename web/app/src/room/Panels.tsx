@@ -1,4 +1,4 @@
-// What opens beside one message: emoji, the menu, who has read it, how it was before.
+// What opens beside one message: emoji, the menu, who has reacted to it or read it, how it was before.
 
 import { EMPTY_LOG, marksOf, NO_MARKS, type Event } from '@hubbub/sdk';
 import { useEffect } from 'react';
@@ -19,9 +19,10 @@ import { MessageActions } from './MessageActions';
 import type { View } from './useRoom';
 import { say } from '../words';
 
+const Reactors = lazy(() => import('./Reactors'));
 const Readers = lazy(() => import('./Readers'));
 
-export interface Shown { what: 'emoji' | 'menu' | 'receipts' | 'edits' | 'dialog'; event: Event; anchor: DOMRect; render?: RenderDialog }
+export interface Shown { what: 'emoji' | 'menu' | 'reactions' | 'receipts' | 'edits' | 'dialog'; event: Event; anchor: DOMRect; render?: RenderDialog }
 
 export function Panels({ view, shown, onShow, onClose }: { view: View; shown: Shown; onShow: (shown: Shown | null) => void; onClose: () => void }) {
   const actions = useActions();
@@ -30,6 +31,7 @@ export function Panels({ view, shown, onShow, onClose }: { view: View; shown: Sh
     case 'emoji': return <Popover anchor={anchor} onClose={onClose} label={say('react')}><EmojiPicker onPick={(emoji) => { actions.react(event, emoji, true); onShow(null); }} /></Popover>;
     case 'dialog': return <DialogBoundary onClose={onClose}>{shown.render?.(onClose)}</DialogBoundary>;
     case 'menu': return <Popover anchor={anchor} onClose={onClose} label={say('message.title')} className="w-60"><MessageActions view={view} shown={shown} onShow={onShow} /></Popover>;
+    case 'reactions': return <Popover anchor={anchor} onClose={onClose} label={say('reactions.title')} className="w-72"><Reactors view={view} event={event} /></Popover>;
     case 'receipts': return <Popover anchor={anchor} onClose={onClose} label={say('receipts.title')} className="w-64"><Readers room={view.room} event={event} /></Popover>;
     case 'edits': return <Popover anchor={anchor} onClose={onClose} label={say('edits.title')} className="w-80"><Edits view={view} event={event} /></Popover>;
   }

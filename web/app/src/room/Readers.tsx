@@ -2,9 +2,7 @@
 
 import type { Event, ReceiptEntry, Room, UserId } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
-import { Avatar } from '../components/Avatar';
 import { Pending } from '../components/List';
-import { ProfileTrigger } from '../components/ProfileTrigger';
 import { filledPage } from '../model/filledPage';
 import { isJoinMarker, isLarge } from '../model/receipts';
 import { useApp } from '../model/state';
@@ -14,6 +12,7 @@ import { useEngine } from '../model/use';
 import { usePages } from '../model/usePages';
 import { countOf, numberOf, say } from '../words';
 import { t } from '../words/features/audience';
+import { PeopleList } from './PeopleList';
 
 export default function Readers({ room, event }: { room: Room; event: Event }): ReactNode {
   const { client } = useEngine();
@@ -68,16 +67,7 @@ function People({ title, users }: { title: string; users: UserId[] }): ReactNode
   return (
     <section>
       <h3 className="px-1 py-1 text-xs font-semibold text-ink-3">{title}</h3>
-      <ul>
-        {users.map((user) => (
-          <li key={user} className="flex min-h-9 items-center gap-2 px-1 text-sm">
-            <ProfileTrigger user={user} picture>
-              <Avatar id={user} size={24} />
-            </ProfileTrigger>
-            <ProfileTrigger user={user} />
-          </li>
-        ))}
-      </ul>
+      <PeopleList users={users} />
     </section>
   );
 }

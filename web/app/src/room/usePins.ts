@@ -17,7 +17,7 @@ export function usePins(room: Room) {
     const [events, marks]: [Event[], Event[]] = [[], []];
     let cursor: string | undefined;
     for (let n = 0; n < PAGES_MAX && (n === 0 || cursor); n++) {
-      const page = await engine.client.rest.pins(id, cursor);
+      const page = await engine.client.rest.pins(id, cursor, { totals: true });
       events.push(...page.events);
       marks.push(...page.marks);
       cursor = page.cursor;

@@ -81,6 +81,6 @@ function useNewLine(id: string, setLine: (line: number | null) => void) {
 
 /** The first message sent at `at` or later, an imported one by its own time. The end of the room if there is none. */
 async function findDate(engine: ReturnType<typeof useEngine>, room: string, at: number): Promise<number> {
-  const page = await engine.client.connection.history({ room, at, limit: 30 });
+  const page = await engine.client.connection.history({ room, at, limit: 30, totals: true });
   return page.events.find((event) => messageOf(event) && timeOf(event) >= at)?.seq ?? page.to;
 }

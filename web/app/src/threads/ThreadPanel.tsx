@@ -46,8 +46,12 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const { log, state } = roomView.room;
   const id = state.room;
   const place = useApp((app) => roomLabel(app, id));
-  const pages = usePages(threadKey(id, root), (cursor) => api.thread(id, root, { cursor }));
-  const thread = useMemo(() => mergeThread(log, root, pages.data ?? []), [log, root, pages.data]);
+  const pages = usePages(threadKey(id, root), async (cursor) => {
+    const page = await api.thread(id, root, { cursor, totals: true });
+    engine.client.rooms.setReactions(id, page.reactions ?? []);
+    return page;
+  });
+  const thread = useMemo(() => mergeThread(log, root, pages.data ?? [], me), [log, root, pages.data, me]);
   const reading = useThreadReading(id, root, pages, thread.replies);
   const { markUnread } = reading;
   const view: View = { ...roomView, room: { ...roomView.room, log: { ...log, marks: thread.marks } } };
@@ -156,7 +160,9 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
 
 function FollowButton({ room, root }: { room: string; root: number }): ReactNode {
   const api = useApi(ThreadsApi);
-  const { data, reload } = usePages(threadKey(room, root), () => api.thread(room, root, { limit: 1 }), { on: onSignal('threads') });
+  const { data, reload } = usePages(threadKey(room, root), () => api.thread(room, root, { limit: 1, totals: true }), {
+    on: onSignal('threads'),
+  });
   const following = data?.[0]?.following;
   if (following === undefined) return null;
   return (

@@ -3,6 +3,7 @@
 import {
   eventAt,
   mark,
+  mergeTotals,
   messageOf,
   NO_MARKS,
   targetOf,
@@ -25,8 +26,10 @@ export interface MergedThread {
 }
 
 /** `pages` are in the order of fetching, newest first. Without any, the log alone is shown. */
-export function mergeThread(log: RoomLog, root: number, pages: readonly ThreadPage[]): MergedThread {
-  const marks = new Map(log.marks);
+export function mergeThread(log: RoomLog, root: number, pages: readonly ThreadPage[], me: UserId): MergedThread {
+  // A full log forgets the marks of messages that it does not hold.
+  const totals = pages.flatMap((page) => page.reactions ?? []);
+  const marks = new Map(mergeTotals(log, totals, me).marks);
   for (const event of pages.flatMap((page) => page.marks)) {
     const target = targetOf(event);
     if (target !== null) marks.set(target, mark(marks.get(target) ?? NO_MARKS, event));

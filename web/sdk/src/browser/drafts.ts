@@ -136,7 +136,7 @@ export class Drafts extends Emitter<{ change: string }> {
 
   /** If the reply to an upload was lost, the server's empty draft can mean that the upload failed, or that its text was sent since. */
   private async dropIfSent(client: Client, room: string, { text, after }: Unconfirmed, failures: number): Promise<void> {
-    const page = await client.connection.history({ room, after, limit: HISTORY_PAGE }).catch(() => undefined);
+    const page = await client.connection.history({ room, after, limit: HISTORY_PAGE, totals: true }).catch(() => undefined);
     const draft = this.stored(room);
     if (draft?.text !== text || client.connection.state !== 'open') return;
     if (!page) return failures < RETRIES_MAX ? this.schedule(room, failures + 1) : undefined;

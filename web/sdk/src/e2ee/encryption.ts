@@ -213,7 +213,7 @@ export class Encryption extends Emitter<EncryptionEvents> {
   }
 
   private async fetchMessage(room: RoomId, seq: number): Promise<Event> {
-    const [event] = (await this.client.connection.history({ room, after: seq - 1, limit: 1 })).events;
+    const [event] = (await this.client.connection.history({ room, after: seq - 1, limit: 1, totals: true })).events;
     if (event?.seq !== seq || !messageOf(event)) throw new RequestError('not_found', 'the edited message does not exist');
     return event;
   }

@@ -674,6 +674,7 @@ export interface ClientHistory {
   at?: number;
   before?: number;
   limit?: number;
+  totals?: boolean;
 }
 
 /** Limits that the client must observe. */
@@ -2038,6 +2039,7 @@ export interface MessagePage {
   head: number;
   events: Event[];
   marks: Event[];
+  reactions?: MessageReactions[];
   authors: Author[];
 }
 
@@ -2104,6 +2106,7 @@ export interface Messages {
   room: RoomId;
   before?: number;
   limit?: number;
+  totals?: boolean;
 }
 
 export interface NodeHealth {
@@ -2255,6 +2258,7 @@ export interface Page {
   ordinal: number;
   events: Event[];
   marks: Event[];
+  reactions?: MessageReactions[];
 }
 
 /** A member of a room, or the author of a message. */
@@ -2312,6 +2316,7 @@ export interface Ping {
 export interface Pins {
   events: Event[];
   marks: Event[];
+  reactions?: MessageReactions[];
   cursor?: string;
 }
 
@@ -2557,6 +2562,27 @@ export interface React {
   on: boolean;
   after?: number;
   prev?: Cmid;
+}
+
+export interface MessageReactions {
+  seq: number;
+  as_of: number;
+  totals: ReactionSummary[];
+  omitted?: number;
+}
+
+export interface ReactionEntry {
+  emoji: string;
+  user: UserId;
+}
+
+export interface ReactionPage {
+  reactions: ReactionEntry[];
+  cursor?: string;
+}
+
+export interface RoomReactions {
+  reactions: MessageReactions[];
 }
 
 /** The reactions to a message with one emoji. */
@@ -3279,6 +3305,7 @@ export interface ServerHistory {
   ordinal: number;
   events: Event[];
   marks: Event[];
+  reactions?: MessageReactions[];
 }
 
 /** `GET /v1/server` */
@@ -3732,6 +3759,7 @@ export interface ThreadPage {
   /** The root, then this page's replies, oldest first. Deleted messages are omitted. */
   events: Event[];
   marks: Event[];
+  reactions?: MessageReactions[];
   /** Leads to older replies. */
   cursor?: string;
 }

@@ -2,8 +2,9 @@
 
 import { messageOf } from '../events';
 import { marksOf, type RoomLog } from '../log';
-import { isPinned, mark, NO_MARKS, standing, targetOf, withCustom, type Marks, type Reaction } from '../marks';
+import { isPinned, mark, NO_MARKS, targetOf, withCustom, type Marks } from '../marks';
 import type { Entry } from '../outbox';
+import { standing, type Reaction } from '../reactions';
 import type { Span } from '../span';
 import type { Event, EventBody, Message, UserId } from '../types';
 

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement, typ
 import { editKey } from '../browser/drafts';
 import { SYSTEM_USER } from '../events';
 import { fallbackText } from '../fallback-text';
-import { emojiKey } from '../marks';
+import { emojiKey } from '../reactions';
 import { Choice } from './choice';
 import { Composer } from './composer';
 import { IconButton } from './icon-button';

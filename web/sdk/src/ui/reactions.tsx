@@ -16,9 +16,8 @@ export function Reactions({ message: { seq, reactions } }: Pick<MessageProps, 'm
   const { outcome, run } = useRequest();
   if (seq === null) return null;
   const chips = reactions.slice(0, SHOWN_MAX).map((reaction) => {
-    const { emoji } = reaction;
+    const { emoji, count } = reaction;
     const own = isOwnReaction(reaction, me);
-    const count = reaction.count ?? reaction.users.length;
     const text = `${emoji}\u00a0${count.toLocaleString(locale)}`;
     if (!(own ? rights.unreact : rights.react)) return <span key={emoji}>{text}</span>;
     return (

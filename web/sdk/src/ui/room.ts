@@ -3,16 +3,16 @@
 import { createContext, useContext, type ComponentType, type ReactNode } from 'react';
 import type { Drafts } from '../browser/drafts';
 import type { FileCache } from '../file-cache';
-import type { Reaction } from '../marks';
 import type { OutboxFiles } from '../outbox-files';
 import type { TimelineMessage } from '../react/timeline-messages';
+import type { Reaction } from '../reactions';
 import type { ReportCategory, UserId } from '../types';
 import type { AttachmentVariant } from '../viewer/rest';
 import type { Blocks } from './blocks';
 import type { Rights } from './rights';
 
-/** In a live chat, a reaction has `count` and `own`, and its `users` do not name other users. */
-export type DisplayedReaction = Reaction & { readonly count?: number; readonly own?: boolean };
+/** In a live chat, a reaction has `own`, and its `users` do not name other users. */
+export type DisplayedReaction = Reaction & { readonly own?: boolean };
 
 export const isOwnReaction = (reaction: DisplayedReaction, me: UserId | null): boolean =>
   reaction.own ?? (me !== null && reaction.users.includes(me));

@@ -3,7 +3,7 @@
 export type { ChatMessage } from '../chat-message';
 export { RequestError } from '../codes';
 export { messageOf } from '../events';
-export type { Reaction } from '../marks';
+export type { Reaction } from '../reactions';
 export type { Event, OutgoingMessage, ReportCategory, RoomAccess, RoomId, RoomSettings, UserId, ViewerOptions } from '../types';
 export type { ViewerState } from './connection';
 export type { FloatingCounts } from './floating';

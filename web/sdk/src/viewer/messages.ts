@@ -1,7 +1,8 @@
 // A bounded list of a room's latest messages, and its pinned ones, with their edits, reactions and authors' names applied. Pure.
 
 import { messageOf } from '../events';
-import { emojiKey, isPinned, mark, NO_MARKS, standing, targetOf, withCustom, type Marks } from '../marks';
+import { isPinned, mark, NO_MARKS, targetOf, withCustom, type Marks } from '../marks';
+import { addReactor, emojiKey, standing, type Reactors } from '../reactions';
 import type { Event, Message, MessageTotals, OwnReaction, UserId, ViewerEntry, ViewerPin } from '../types';
 import { NO_TALLY, reactionsOf, withCounts, withOwn, withReaction, type Tally, type ViewerReaction } from './totals';
 
@@ -39,6 +40,8 @@ interface Entry {
   event: Event;
   message: Message;
   marks: Marks;
+  /** The single reactions. They change in place, because they grow with the audience. */
+  reactors?: Reactors;
   view?: ViewerMessage;
   /** The totals that `view` shows. */
   tally?: Tally;
@@ -66,8 +69,8 @@ function entriesOf(finished: readonly ViewerEntry[], head: number): Entry[] {
   });
 }
 
-function listedReactions(marks: Marks, me: UserId | null): ViewerReaction[] {
-  return standing(marks).map(({ emoji, users }) => ({ emoji, users, count: users.length, own: me !== null && users.includes(me) }));
+function listedReactions(reactions: Reactors | undefined, me: UserId | null): ViewerReaction[] {
+  return reactions ? standing({ reactions }).map((each) => ({ ...each, own: me !== null && each.users.includes(me) })) : [];
 }
 
 export class MessageList {
@@ -79,7 +82,7 @@ export class MessageList {
   /** The least recently used first. */
   private readonly names = new Map<UserId, string>();
   private readonly pinned = new Map<number, Entry>();
-  /** A message without one shows the reactions in its marks. */
+  /** A message without one shows its single reactions. */
   private readonly tallies = new Map<number, Tally>();
   private recentMarks: Event[] = [];
   private me: UserId | null = null;
@@ -191,24 +194,12 @@ export class MessageList {
     for (const { seq, counts } of totals) this.updateTally(seq, (tally) => withCounts(tally, counts, version));
   }
 
-  /** Adds the `react` events among `marks`. It copies each message's reactions once, whereas `fold` copies them for every event. */
+  /** Adds the `react` events among `marks`. */
   addReactions(marks: readonly Event[]): void {
-    const copies = new Map<Entry, Map<string, Map<UserId, { seq: number; on: boolean }>>>();
-    for (const { seq, user, body } of marks) {
-      if (typeof body === 'string' || !('react' in body)) continue;
-      const { target, emoji, on } = body.react;
-      const entry = this.entries.get(target);
-      if (!entry) continue;
-      const reactions = copies.get(entry) ?? new Map(Array.from(entry.marks.reactions, ([key, users]) => [key, new Map(users)]));
-      const users = reactions.get(emoji) ?? new Map<UserId, { seq: number; on: boolean }>();
-      if (seq > (users.get(user)?.seq ?? 0)) users.set(user, { seq, on });
-      copies.set(entry, reactions.set(emoji, users));
+    for (const event of marks) {
+      const entry = isReaction(event) && this.entries.get(targetOf(event)!);
+      if (entry) this.applyMark(entry, event, false);
     }
-    for (const [entry, reactions] of copies) {
-      entry.marks = { ...entry.marks, reactions };
-      entry.view = undefined;
-    }
-    this.snapshot = null;
   }
 
   addOwn(own: readonly OwnReaction[], on: boolean = true): void {
@@ -249,6 +240,12 @@ export class MessageList {
   }
 
   private applyMark(entry: Entry, event: Event, isPin: boolean): void {
+    if (isReaction(event)) {
+      addReactor((entry.reactors ??= new Map()), event);
+      entry.view = undefined;
+      this.snapshot = null;
+      return;
+    }
     const { seq } = entry.event;
     const marks = mark(entry.marks, event);
     if (marks === entry.marks) return;
@@ -298,7 +295,7 @@ export class MessageList {
       text: edit?.text ?? message.text,
       edited: edit !== undefined,
       pinned,
-      reactions: tally ? reactionsOf(tally, this.me) : listedReactions(marks, this.me),
+      reactions: tally ? reactionsOf(tally, this.me) : listedReactions(entry.reactors, this.me),
       message: withCustom(message, marks),
     });
   }

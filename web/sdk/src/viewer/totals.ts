@@ -1,13 +1,11 @@
 // The reaction totals that the server sends for a room's messages, and the viewer's own reactions among them. Pure.
 
 import { NIL } from '../ids';
-import { emojiKey, type Reaction } from '../marks';
+import { emojiKey, type Reaction } from '../reactions';
 import type { EmojiTotal, UserId } from '../types';
 
 /** One emoji on a message. */
 export interface ViewerReaction extends Reaction {
-  /** How many users have reacted with it. */
-  readonly count: number;
   /** Whether the signed-in viewer is one of them. */
   readonly own: boolean;
   /** Has `count` entries. With `reactions: 'totals'`, other users are the nil UUID. */

@@ -458,7 +458,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
 
   private async fetchMissed(): Promise<void> {
     const after = this.sequencer.seq;
-    const response = await this.connection.request('history', { room: this.room, after, limit: PAGE_MAX });
+    const response = await this.connection.request('history', { room: this.room, after, limit: PAGE_MAX, totals: true });
     if ('history' in response) this.receive(response.history.events);
     if (this.sequencer.seq === after) throw new RequestError('unavailable', 'the missed events are not readable yet');
   }

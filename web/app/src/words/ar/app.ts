@@ -14,6 +14,7 @@ export default {
   name: 'الاسم',
   optional: '(اختياري)',
   react: 'تفاعل',
+  'reactions.title': 'من تفاعل',
   reactWith: 'تفاعل بـ {emoji}',
   reply: 'رد',
   save: 'حفظ',

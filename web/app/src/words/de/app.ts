@@ -14,6 +14,7 @@ export default {
   name: 'Name',
   optional: '(freiwillig)',
   react: 'Reagieren',
+  'reactions.title': 'Wer reagiert hat',
   reactWith: 'Mit {emoji} reagieren',
   reply: 'Antworten',
   save: 'Speichern',

@@ -14,6 +14,7 @@ export default {
   name: 'Name',
   optional: '(optional)',
   react: 'React',
+  'reactions.title': 'Who reacted',
   reactWith: 'React with {emoji}',
   reply: 'Reply',
   save: 'Save',

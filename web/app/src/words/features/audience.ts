@@ -1,4 +1,4 @@
-// Text for open rooms, the list of online members and the list of readers.
+// Text for open rooms, and the lists of online members, readers and reactions.
 
 import { defineWords } from '../feature';
 
@@ -48,6 +48,7 @@ export const t = defineWords(
     'online.all': 'All',
     'online.nobody': 'Nobody is online.',
     'receipts.delivered': 'Delivered to {people}',
+    'reactions.nobody': 'No one has reacted.',
     'receipts.nobody': 'No one has seen this yet.',
     'receipts.read': 'Read by {people}',
   },
@@ -98,6 +99,7 @@ export const t = defineWords(
       'online.all': 'Alle',
       'online.nobody': 'Niemand ist online.',
       'receipts.delivered': 'Zugestellt an {people}',
+      'reactions.nobody': 'Niemand hat reagiert.',
       'receipts.nobody': 'Noch hat sie niemand gesehen.',
       'receipts.read': 'Gelesen von {people}',
     },
@@ -153,6 +155,7 @@ export const t = defineWords(
       'online.all': 'الكل',
       'online.nobody': 'لا أحد متصل الآن.',
       'receipts.delivered': 'وصلت إلى {people}',
+      'reactions.nobody': 'لم يتفاعل أحد.',
       'receipts.nobody': 'لم يرها أحد بعد.',
       'receipts.read': 'قرأها {people}',
     },
