@@ -161,3 +161,33 @@ fn erase_annotation(event: Event, stored_stamp: u64, removal: &Event, writes: &m
         writes.push(Write { key, ..Write::put(&blank, stamp) });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use schema::{Cmid, RoomId, UserId};
+    use store::SimStore;
+
+    use super::*;
+
+    const TARGET: u64 = 2;
+
+    fn edit(seq: u64) -> Event {
+        let body = EventBody::Edit { target: TARGET, text: "status".into(), silent: false };
+        Event { room: RoomId::default(), seq, ordinal: 1, at: 1, user: UserId::default(), cmid: Cmid::default(), body }
+    }
+
+    /// The edits below seq 40 keep their text here, so that reading one shows as a write.
+    #[tokio::test]
+    async fn a_redaction_reads_only_the_edits_since_the_previous_one() {
+        let store = SimStore::default();
+        let stored = |seq| {
+            let stamp = if seq == 40 { ERASURE_STAMP + 41 } else { seq };
+            Write { key: Annotation::key_of(RoomId::default(), TARGET, &edit_sort(seq)), ..Write::put(&Annotation(edit(seq)), stamp) }
+        };
+        store.put_many((3..70).map(stored).collect()).await.unwrap();
+        for (earlier, edits) in [(Earlier::Applied, 29), (Earlier::Unknown, 66)] {
+            let writes = rows_through(&store, &[Arc::new(edit(70))], 0, earlier).await.unwrap();
+            assert_eq!(writes.len(), 2 * edits);
+        }
+    }
+}

@@ -1,7 +1,7 @@
 //! Notifications: who is told about a message, and a record of why.
 //!
 //! The feed `consumer` finds the users whom a message addresses, and leaves large audiences to `fan_out`.
-//! `dispatch` applies `decide` to each user, and `send` pushes in the background. Followers' inbox entries are stored by `replies`. A
+//! `dispatch` applies `decide` to each user, and `send` pushes in the background. `replies` stores followers' inbox entries. A
 //! follow-up job is stored only for a push that is slow or failing. Neither the feed nor a job waits for a push service. A push to an
 //! active user is `held` in memory until `release` sends or drops it. An open page asks for the same decision through `alert`.
 

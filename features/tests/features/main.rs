@@ -6,6 +6,7 @@ mod clock;
 mod counting;
 mod customers;
 mod failover;
+mod fan_out;
 mod feed;
 mod feed_sharing;
 mod fixture;
