@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use actors::history::SelectedMessages;
 use schema::client::RequestHeader;
+use schema::error::RequestError;
 use schema::fate::Removal;
 use schema::future::boxed;
 use schema::record::{Annotation, RequestKey};
