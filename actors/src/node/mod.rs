@@ -18,7 +18,6 @@ mod supervisor;
 mod viewers;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cluster::{NodeId, Ring, Table};
