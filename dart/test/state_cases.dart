@@ -8,6 +8,19 @@ import 'package:hubbub/hubbub.dart';
 import 'fixture.dart';
 
 final stateCases = <String, Future<void> Function(Fixture)>{
+  'a timeline rereads a count that an unlisted user may have repeated': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    final seq = await ben.send(room, 'popular');
+    await ben.react(room, seq, '👍');
+    final listed = '"users":["${await ben.user}"]';
+    transport.rewrite = (frame) => frame.replaceAll(listed, '"users":[]');
+    final values = fixture.client(transport: transport).timeline(room).record();
+    Reaction? reaction() => values.lastOrNull?.messages.lastOrNull?.reactions.single;
+    await eventually(() => [reaction()?.count, reaction()?.users.length], [1, 0]);
+    await ben.react(room, seq, '👍');
+    await eventually(() => reaction()?.count, 2);
+    await eventually(() => reaction()?.count, 1);
+  },
   'a timeline shows changes, receipts, typing and older pages, without a listener to events': (fixture) async {
     final Fixture(:ada, :ben, :room) = fixture;
     final texts = List.generate(60, (index) => '$index');

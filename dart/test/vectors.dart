@@ -18,7 +18,7 @@ void main(List<String> arguments) {
   final vectors = decode(File(arguments.single).readAsStringSync());
   for (final vector in vectors.list<Json>('timelines')) {
     final log = _logOf(vector);
-    final restored = MessageLog(decode(jsonEncode(log.toJson(200))));
+    final restored = MessageLog(decode(jsonEncode(log.toJson(200))), 'me');
     for (final each in [log, restored]) {
       expect([vector['name'], _listed(each, vector.list('pending'))], [vector['name'], vector['expected']]);
     }
@@ -27,6 +27,68 @@ void main(List<String> arguments) {
     expect([vector['name'], _rowAfter(vectors.get('row'), vector.list('steps'))], [vector['name'], vector['expected']]);
   }
   _checkOrder(vectors.get('row'));
+  _checkTotals();
+}
+
+/// A popular message stays small, and its count is exact unless it is listed as estimated.
+void _checkTotals() {
+  final all = <int, Json>{};
+  Json react(String user, {bool on = true}) => _append(all, {
+    'user': user,
+    'body': {
+      'react': {'target': 1, 'emoji': '👍', 'on': on},
+    },
+  });
+  Json totals(int count) => {
+    'seq': 1,
+    'as_of': all.length,
+    'totals': [
+      {
+        'emoji': '👍',
+        'count': count,
+        'users': ['user 0'],
+        'own': true,
+      },
+    ],
+  };
+  void check(MessageLog log, int count, {required bool isOwn, required bool isExact}) {
+    for (final each in [log, MessageLog(decode(jsonEncode(log.toJson(200))), 'me')]) {
+      final reaction = each.messages.single.reactions.single;
+      expect([reaction.count, reaction.users.contains('me'), each.estimated.isEmpty], [count, isOwn, isExact]);
+      expect(reaction.users.length < 250, true);
+    }
+  }
+
+  final message = _append(all, {
+    'user': 'ben',
+    'body': {
+      'message': {'text': 'news'},
+    },
+  });
+  final marks = [for (var n = 0; n < 499; n++) react('user $n'), react('nobody', on: false), react('me')];
+  final page = {
+    'from': 1,
+    'head': all.length,
+    'events': [message],
+  };
+  check(MessageLog({...page, 'marks': marks}, 'me'), 500, isOwn: true, isExact: true);
+
+  final log = MessageLog({
+    ...page,
+    'reactions': [totals(500)],
+  }, 'me');
+  [react('me'), react('user 0'), react('me', on: false), react('me', on: false)].forEach(log.add);
+  check(log, 499, isOwn: false, isExact: true);
+  log
+    ..add(react('me'))
+    ..add(react('user 7'));
+  check(log, 501, isOwn: true, isExact: false);
+  log.setTotals([totals(500)]);
+  check(log, 500, isOwn: true, isExact: true);
+  for (var n = 500; n < 1000; n++) {
+    log.add(react('user $n'));
+  }
+  check(log, 1000, isOwn: true, isExact: false);
 }
 
 Json _append(Map<int, Json> events, Json draft) {
@@ -46,7 +108,7 @@ MessageLog _logOf(Json vector) {
     'marks': [for (final seq in step.list<int>('marks')) all[seq]],
   };
   final [first, ...steps] = vector.list<Object>('steps');
-  final log = MessageLog(page(first as Json));
+  final log = MessageLog(page(first as Json), 'me');
   for (final step in steps) {
     step is Json ? log.addOlder(page(step)) : log.add(all[step]!);
   }
@@ -69,7 +131,10 @@ List<Json> _listed(MessageLog log, List<Json> pending) {
         'custom': ?message.custom,
         if (message.edited) 'edited': true,
         if (message.pinned) 'pinned': true,
-        'reactions': ?message.toJson()['reactions'],
+        if (message.reactions.isNotEmpty)
+          'reactions': [
+            for (final each in message.reactions) {'emoji': each.emoji, 'users': each.users},
+          ],
       },
     for (final post in unconfirmed.posts('room', 'me', log)) {'seq': null, 'text': post.text},
   ];

@@ -94,6 +94,8 @@ final class _Participant {
         await client.markRead(_received[(room, seq)]!);
       case {'op': 'unsubscribe', 'room': final String room}:
         client.unsubscribe(room);
+      case {'op': 'reactors', 'room': final String room, 'seq': final int seq, 'emoji': final String emoji}:
+        return {'users': await client.reactors(room, seq, emoji: emoji).map((each) => each.user).toList()};
       case {'op': 'positions'}:
         return {'positions': client.positions};
       case {'op': 'pause'}:
@@ -181,7 +183,8 @@ Json _content(Message message) => {
 
 Json _details(Message message) => {
   'edited': message.edited,
-  'reactions': {for (final (:emoji, :users) in message.reactions) emoji: users},
+  'reactions': {for (final each in message.reactions) each.emoji: each.users},
+  'counts': {for (final each in message.reactions) each.emoji: each.count},
 };
 
 void _write(Json line) => stdout.add(utf8.encode('${jsonEncode(line)}\n'));

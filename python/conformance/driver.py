@@ -40,7 +40,15 @@ def describe(message: Message) -> Json:
 
 
 def details_of(message: Message) -> Json:
-    return {"edited": message.edited, "reactions": message.reactions}
+    users = {emoji: total.users for emoji, total in message.reactions.items()}
+    return {"edited": message.edited, "reactions": users, "counts": {emoji: total.count for emoji, total in message.reactions.items()}}
+
+
+async def reactors_of(client: RealtimeClient, room: str, seq: int, emoji: str) -> list[str]:
+    pages = [await client.reactors(room, seq, emoji=emoji, limit=10)]
+    while cursor := pages[-1].cursor:
+        pages.append(await client.reactors(room, seq, emoji=emoji, cursor=cursor, limit=10))
+    return [each.user for page in pages for each in page.reactors]
 
 
 def fetch_token(url: str) -> str:
@@ -89,6 +97,8 @@ class Driver:
                 page = await client.history(command["room"], before=command.get("before"), limit=command["limit"])
                 messages = [describe(each) | (details_of(each) if command.get("details") else {}) for each in page.messages]
                 return {"messages": messages, "before": page.before}
+            case "reactors":
+                return {"users": await reactors_of(client, command["room"], command["seq"], command["emoji"])}
             case "positions":
                 assert client.positions
                 return {"positions": asdict(client.positions)}

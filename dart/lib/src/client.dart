@@ -192,8 +192,17 @@ class HubbubClient {
   /// Returns up to [limit] of a room's latest messages, or of those below [before]. Only the oldest page can be empty.
   Future<HistoryPage> history(String room, {int? before, int limit = 50}) async {
     RangeError.checkValueInInterval(limit, 1, pageSize, 'limit');
-    final page = readHistory(await _request('messages', {'room': checkedId(room), 'before': ?before, 'limit': limit}));
+    final query = {'room': checkedId(room), 'before': ?before, 'limit': limit};
+    final page = readHistory(await _request('messages', query), _session.chat.user);
     return page.messages.isEmpty && page.before != null ? history(room, before: page.before, limit: limit) : page;
+  }
+
+  /// Lists the users who have reacted to a message, or those who did with [emoji]. It fetches pages as they are read.
+  Stream<Reactor> reactors(String room, int target, {String? emoji}) async* {
+    final path = '/v1/rooms/${checkedId(room)}/messages/$target/reactions';
+    await for (final entry in _entries(path, 'reactions', {'emoji': ?emoji, 'limit': '$pageSize'})) {
+      yield (emoji: entry.get<String>('emoji'), user: entry.get<String>('user'));
+    }
   }
 
   /// Moves the user's read marker forward to [event], on all their devices.
@@ -210,12 +219,16 @@ class HubbubClient {
   /// Lists every member's stored receipt. Later ones arrive in [notices].
   Stream<Receipt> receipts(String room) async* {
     final id = checkedId(room);
+    await for (final entry in _entries('/v1/rooms/$id/receipts', 'receipts', {})) {
+      yield Receipt(id, entry.get('user'), read: entry.seq, delivered: entry.get('delivered'));
+    }
+  }
+
+  Stream<Json> _entries(String path, String field, Map<String, String> query) async* {
     String? cursor;
     do {
-      final page = await _rest(Request('GET', '/v1/rooms/$id/receipts', query: {'cursor': ?cursor}));
-      for (final entry in page.list<Json>('receipts')) {
-        yield Receipt(id, entry.get('user'), read: entry.seq, delivered: entry.get('delivered'));
-      }
+      final page = await _rest(Request('GET', path, query: {...query, 'cursor': ?cursor}));
+      yield* Stream.fromIterable(page.list<Json>(field));
       cursor = page.get('cursor');
     } while (cursor != null);
   }

@@ -43,8 +43,12 @@ sealed class RoomEvent {
   final String cmid;
 }
 
-/// The users who have reacted to a message with one emoji, the earliest first.
-typedef Reaction = ({String emoji, List<String> users});
+/// The reactions to a message with one emoji. `users` has the earliest of the `count` users, and the client's own user
+/// if they are one. `HubbubClient.reactors` lists all.
+typedef Reaction = ({String emoji, int count, List<String> users});
+
+/// A user who has reacted to a message with an emoji.
+typedef Reactor = ({String emoji, String user});
 
 /// A message. In `events` it is as it was posted; in a page or a timeline, its later changes are applied.
 class Message extends RoomEvent {
@@ -84,7 +88,11 @@ class Message extends RoomEvent {
       pinned = event['pinned'] == true,
       reactions = List.unmodifiable([
         for (final reaction in event.list<Json>('reactions'))
-          (emoji: reaction.get<String>('emoji'), users: List<String>.unmodifiable(reaction.list<String>('users'))),
+          (
+            emoji: reaction.get<String>('emoji'),
+            count: reaction.get<int?>('count') ?? reaction.list<String>('users').length,
+            users: List<String>.unmodifiable(reaction.list<String>('users')),
+          ),
       ]),
       _originalTime = body.get<Json?>('origin')?.time('at'),
       super._read();
@@ -169,7 +177,7 @@ class Message extends RoomEvent {
     if (pinned) 'pinned': true,
     if (reactions.isNotEmpty)
       'reactions': [
-        for (final (:emoji, :users) in reactions) {'emoji': emoji, 'users': users},
+        for (final (:emoji, :count, :users) in reactions) {'emoji': emoji, 'count': count, 'users': users},
       ],
   };
 }

@@ -5,15 +5,18 @@ import 'dart:math';
 
 import 'events.dart';
 import 'marks.dart';
+import 'reactions.dart';
 import 'wire.dart';
 
 /// Holds the undeleted messages in `from..=through`. Pages and events can repeat, and arrive in any order.
 final class MessageLog {
-  /// Starts with a `messages`, `viewer_page` or `snapshot` frame, or with the result of [toJson].
-  MessageLog(Json page) : from = page.get('from'), through = page.get<int?>('to') ?? page.head {
+  /// Starts with a `messages`, `viewer_page` or `snapshot` frame, or with the result of [toJson]. The pages' reaction
+  /// totals were counted for [_me].
+  MessageLog(Json page, this._me) : from = page.get('from'), through = page.get<int?>('to') ?? page.head {
     addOlder(page);
   }
 
+  final String? _me;
   final _messages = SplayTreeMap<int, Message>();
 
   /// Also for messages that are not held, because a page that is on its way can be older than the marks.
@@ -34,8 +37,23 @@ final class MessageLog {
   void addOlder(Json page) {
     from = min(from, page.get('from'));
     page.list<Json>('messages').map(readViewerEntry).nonNulls.forEach(_put);
-    [...page.list<Json>('events'), ...page.list<Json>('marks')].forEach(_apply);
+    final events = [...page.list<Json>('events'), ...page.list<Json>('marks')];
+    setTotals([...page.list<Json>('reactions'), ..._longRuns(page, events)]);
+    events.forEach(_apply);
   }
+
+  /// Takes the `reactions` of a page, or of a request for totals.
+  void setTotals(Iterable<Json> entries) {
+    for (final entry in entries) {
+      _change(entry.seq, (marks) => marks.isDeleted ? null : marks.reactions.setTotals(entry));
+    }
+  }
+
+  /// The messages whose reaction counts need the server's totals to be exact again, the newest first.
+  List<int> get estimated => [
+    for (final MapEntry(key: seq, value: marks) in _marks.entries)
+      if (marks.reactions.isEstimate && _messages.containsKey(seq)) seq,
+  ]..sort((a, b) => b.compareTo(a));
 
   /// A message after a hole is left out, but a change applies at once.
   void add(Json event) {
@@ -48,7 +66,7 @@ final class MessageLog {
   List<Message> withChanges(Iterable<Json> changes) {
     final changed = <int, Marks>{};
     for (final event in changes) {
-      if (targetOf(event) case final target?) (changed[target] ??= Marks(_marks[target])).add(event);
+      if (targetOf(event) case final target?) (changed[target] ??= Marks.of(_marks[target] ?? Marks(_me))).add(event);
     }
     return List.unmodifiable([
       for (final message in messages)
@@ -71,7 +89,11 @@ final class MessageLog {
       'from': length > count ? kept.first.seq : max(from, _floor + 1),
       'to': through,
       'events': [for (final message in kept) message.toJson()],
-      'marks': [for (final message in kept) ...?_marks[message.seq]?.events],
+      'marks': [for (final message in kept) ...?_marks[message.seq]?.eventsToJson(message.seq)],
+      'reactions': [
+        for (final Message(:seq) in kept)
+          if (_marks[seq]?.reactions.totalsToJson() case final totals?) {'seq': seq, ...totals},
+      ],
     };
   }
 
@@ -84,10 +106,23 @@ final class MessageLog {
         _messages.removeWhere((seq, _) => seq <= floor);
         _marks.removeWhere((seq, _) => seq <= floor);
       default:
-        if (targetOf(event) case final target?) {
-          (_marks[target] ??= Marks()).add(event);
-          if (_messages.remove(target) case final message?) _put(message);
-        }
+        if (targetOf(event) case final target?) _change(target, (marks) => marks.add(event));
+    }
+  }
+
+  void _change(int target, void Function(Marks) change) {
+    change(_marks[target] ??= Marks(_me));
+    if (_messages.remove(target) case final message?) _put(message);
+  }
+
+  /// Totals for the messages to which a 0.6.0 node has sent more reactions than are kept singly.
+  Iterable<Json> _longRuns(Json page, List<Json> events) sync* {
+    final runs = <int, List<Json>>{};
+    for (final event in events) {
+      if (event['body'] case {'react': {'target': final int target}}) (runs[target] ??= []).add(event);
+    }
+    for (final MapEntry(key: seq, value: run) in runs.entries) {
+      if (run.length > reactionEventsMax) yield {'seq': seq, ...Reactions.entryOf(run, page.head, _me)};
     }
   }
 
@@ -105,8 +140,8 @@ Message? readViewerEntry(Json entry) => switch (RoomEvent.fromJson(entry.get('ev
 };
 
 /// Reads a `messages`, `viewer_page` or `snapshot` frame.
-HistoryPage readHistory(Json page) {
-  final log = MessageLog(page);
+HistoryPage readHistory(Json page, [String? me]) {
+  final log = MessageLog(page, me);
   return HistoryPage(
     room: page.room,
     messages: log.messages.toList(),
@@ -114,7 +149,7 @@ HistoryPage readHistory(Json page) {
     authors: page.authors,
     reactions: {
       for (final Message(:seq, :reactions) in log.messages)
-        if (reactions.isNotEmpty) seq: {for (final (:emoji, :users) in reactions) emoji: users.length},
+        if (reactions.isNotEmpty) seq: {for (final reaction in reactions) reaction.emoji: reaction.count},
       ...page.totals,
     },
   );

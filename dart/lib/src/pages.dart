@@ -19,7 +19,7 @@ final class Pages {
     socket.scope.check();
     try {
       final limit = min(query.get<int?>('limit') ?? pageSize, _limit);
-      final page = await socket.call(type, {...query, 'limit': limit}, onResponse: onResponse);
+      final page = await socket.call(type, {...query, 'limit': limit, 'totals': true}, onResponse: onResponse);
       _limit = min(pageSize, _limit * 2);
       return page;
     } catch (_) {

@@ -21,6 +21,7 @@ from .models import (
     Notice,
     PositionChanges,
     Positions,
+    ReactorPage,
     RoomEvent,
     RoomSignal,
     RoomView,
@@ -28,6 +29,7 @@ from .models import (
     Subscription,
 )
 from .outbox import uuid7
+from .reactions import reactor_page
 from .session import Session
 from .stream import StreamWriter
 from .subscriptions import Options
@@ -213,15 +215,24 @@ class RealtimeClient:
             raise ValueError("limit must be positive")
         room, page = checked_id(room, "room"), HistoryPage((), None if before is None else _checked_seq(before, "before"), {})
         while len(page.messages) < limit:
-            request = {"room": room, "before": page.before, "limit": min(limit - len(page.messages), PAGE_EVENTS)}
+            request = {"room": room, "before": page.before, "limit": min(limit - len(page.messages), PAGE_EVENTS), "totals": True}
             frame = await self._session.request("messages", request)
             if "totals" in frame:
                 self._session.update_view("viewer_page", frame)
-            older = history_page(frame)
+            older = history_page(frame, self.user)
             page = HistoryPage(older.messages + page.messages, older.before, {**older.authors, **page.authors})
             if page.before is None:
                 break
         return page
+
+    async def reactors(self, room: str, seq: int, *, emoji: str | None = None, cursor: str | None = None, limit: int = 50) -> ReactorPage:
+        """Return a page of up to 200 of the users who have reacted to the message at `seq`, or of those who did with `emoji`."""
+        self._require_user()
+        path = f"/v1/rooms/{checked_id(room, 'room')}/messages/{_checked_seq(seq, 'seq')}/reactions"
+        query = {"emoji": emoji, "cursor": cursor, "limit": limit}
+        given = urlencode({name: value for name, value in query.items() if value is not None})
+        with self._connection.urgent():
+            return reactor_page(await self._connection.get(f"{path}?{given}"))
 
     async def inbox(self, *, cursor: str | None = None, limit: int = 50, unread: bool = False) -> InboxPage:
         """Return a page of up to 200 of the user's rooms by recent activity. With `unread`, only rooms with unread messages are listed."""
@@ -305,7 +316,7 @@ class RealtimeClient:
         _checked_frame("subscribe", {**target, "token": None if callable(token) else token})
         with self._connection.urgent():
             frame = await self._session.subscriptions.add(target, Options(token, reaction_events))
-        return Subscription(frame["room"], history_page(frame))
+        return Subscription(frame["room"], history_page(frame, self.user))
 
     async def unsubscribe(self, room: str) -> None:
         """Stop following an open room. Messages that are already queued are still delivered."""

@@ -22,6 +22,7 @@ from .models import (
     RoomSignal,
     Typing,
 )
+from .reactions import totals_by_seq
 
 
 def body_of(event: Json, kind: str) -> Json | None:
@@ -83,7 +84,7 @@ def finished_messages(entries: list[Json]) -> dict[int, Message]:
 
 
 def apply_change(messages: dict[int, Message], change: RoomEvent | None) -> None:
-    """Apply an edit, a reaction or a deletion, and ignore anything else."""
+    """Apply an edit or a deletion, and ignore anything else."""
     match change:
         case Edit(target=target, text=str(text)) if target in messages:
             messages[target] = replace(messages[target], text=text, edited=True)
@@ -91,23 +92,24 @@ def apply_change(messages: dict[int, Message], change: RoomEvent | None) -> None
             messages[target] = replace(messages[target], edited=True)
         case Edit(target=target, custom=dict(custom)) if target in messages:
             messages[target] = replace(messages[target], custom=custom)
-        case Reaction(target=target, emoji=emoji, user=user, on=on) if target in messages:
-            reactions = dict(messages[target].reactions)
-            others = tuple(each for each in reactions.get(emoji, ()) if each != user)
-            reactions[emoji] = (*others, user) if on else others
-            messages[target] = replace(messages[target], reactions={key: users for key, users in reactions.items() if users})
         case Deletion(target=target):
             messages.pop(target, None)
 
 
-def history_page(frame: Json) -> HistoryPage:
+def history_page(frame: Json, user: str | None = None) -> HistoryPage:
     """Fold a `messages` or `viewer_page` frame, or a `snapshot` frame with recent messages."""
     messages = finished_messages(frame.get("messages", []))
+    reactions: list[Reaction] = []
     for event in sorted(frame.get("events", []) + frame.get("marks", []), key=lambda event: event["seq"]):
         item = room_event_of(event)
         if isinstance(item, Message):
             messages[item.seq] = item
+        elif isinstance(item, Reaction):
+            reactions.append(item)
         apply_change(messages, item)
+    for seq, totals in totals_by_seq(frame.get("reactions", []), reactions, user).items():
+        if seq in messages:
+            messages[seq] = replace(messages[seq], reactions=totals)
     return HistoryPage(tuple(messages.values()), frame["from"] if frame["from"] > 1 else None, _names(frame))
 
 

@@ -8,6 +8,35 @@ from .errors import RealtimeError
 
 
 @dataclass(frozen=True, slots=True)
+class ReactionTotal:
+    """The reactions to a message with one emoji.
+
+    Attributes:
+        count: How many users have reacted with it.
+        users: The ids of the earliest of them, and the user's own if they are one. `RealtimeClient.reactors` lists all.
+    """
+
+    count: int
+    users: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Reactor:
+    """A `user` who has reacted to a message with `emoji`."""
+
+    emoji: str
+    user: str
+
+
+@dataclass(frozen=True, slots=True)
+class ReactorPage:
+    """The `reactors` of a message by emoji and then by user id, and the `cursor` of the next page, which is None on the last one."""
+
+    reactors: tuple[Reactor, ...]
+    cursor: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class Message:
     """A message in a room.
 
@@ -28,7 +57,7 @@ class Message:
         silent: Whether the backend sent it without an unread count or a notification.
         stored_at: When the server stored it, in Unix milliseconds. It differs from `at` only for an `imported` message.
         edited: In history and pins, whether the text was edited.
-        reactions: In a member's history, the ids of the users who have reacted, by emoji.
+        reactions: In a member's history, the totals by emoji, the oldest first.
     """
 
     room: str
@@ -47,7 +76,7 @@ class Message:
     silent: bool = False
     stored_at: int = 0
     edited: bool = False
-    reactions: Mapping[str, tuple[str, ...]] = field(default_factory=dict, hash=False)
+    reactions: Mapping[str, ReactionTotal] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -104,7 +104,7 @@ class Session:
             if isinstance(request, Replay):
                 self.connection.spawn(self._replay(link, request.room))
             else:
-                link.request("history", request, partial(self._fetched, request["room"]))
+                link.request("history", {**request, "totals": True}, partial(self._fetched, request["room"]))
         for post in self._outbox.due(now):
             link.request("post", post.request, partial(self._answered, post))
 

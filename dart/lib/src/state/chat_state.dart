@@ -42,6 +42,8 @@ final class ChatState {
   final _behind = <String>{};
   Socket? _resumingOn;
 
+  String? get user => _sources.user;
+
   bool get _isUsed => list.isWanted || timelines.kept.isNotEmpty;
 
   /// Called after `Delivery` has handled the frame.
@@ -178,7 +180,7 @@ final class ChatState {
       final room = _behind.first;
       _behind.remove(room);
       try {
-        _sources.reached(room, await socket.call('history', {'room': room, 'limit': 1}));
+        _sources.reached(room, await socket.call('history', {'room': room, 'limit': 1, 'totals': true}));
         failures = 0;
         _missed(room);
       } on HubbubException catch (error) {

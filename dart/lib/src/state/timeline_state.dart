@@ -29,6 +29,9 @@ const _growthMax = 1000;
 /// Limits one search for messages in a long run of deleted ones.
 const _emptyPagesMax = 10;
 
+/// Everybody who watches a popular message asks for its totals, so each waits between 10 and 20 s.
+Duration _totalsDelay() => Duration(milliseconds: 10000 + Random().nextInt(10000));
+
 const _notMember = HubbubException('not_found', 'the user is not a member of this room');
 
 final class TimelineState {
@@ -61,6 +64,9 @@ final class TimelineState {
   Socket? _fetchingOn;
   Future<void>? _loadingOlder;
 
+  /// The connection on which estimated reaction counts are being replaced, or which has refused that.
+  Socket? _recountingOn;
+
   /// The events since the running reload began.
   List<Json>? _recent;
 
@@ -84,7 +90,7 @@ final class TimelineState {
   };
 
   void restore(Json saved) {
-    _log = MessageLog(saved);
+    _log = MessageLog(saved, _sources.user);
     _authors.addAll(saved.authors);
     audience.addReceipts(saved.list('receipts'));
   }
@@ -144,6 +150,7 @@ final class TimelineState {
     }
 
     background(socket.scope.retry(fetch));
+    _recountSoon();
   }
 
   /// Fetches until the log is complete. [inTurn] runs each attempt.
@@ -204,6 +211,35 @@ final class TimelineState {
     _unconfirmed.prune(room);
     onChange(this);
     values.changed();
+    _recountSoon();
+  }
+
+  List<int> get _estimated => values.hasListener ? _log?.estimated ?? const [] : const [];
+
+  void _recountSoon() {
+    final socket = _sources.socket;
+    if (socket == null || socket == _recountingOn || _estimated.isEmpty) return;
+    _recountingOn = socket;
+    background(_recount(socket));
+  }
+
+  /// Replaces estimated reaction counts with the server's, for as long as there are any.
+  Future<void> _recount(Socket socket) async {
+    Future<void> fetch() async {
+      await socket.scope.sleep(_totalsDelay());
+      final log = _log;
+      final seqs = _estimated.take(pageSize).toList();
+      if (log == null || seqs.isEmpty) return;
+      final through = log.through;
+      final body = await socket.scope.wait(_sources.get('/v1/rooms/$room/reactions', {'seqs': seqs.join(',')}));
+      final entries = {for (final entry in body.list<Json>('reactions')) entry.seq: entry};
+      // The server leaves out a message that has no reactions, or is gone.
+      log.setTotals(seqs.map((seq) => entries[seq] ?? {'seq': seq, 'as_of': through}));
+    }
+
+    await socket.scope.retry(fetch);
+    if (_recountingOn == socket) _recountingOn = null;
+    _changed();
   }
 
   Future<void> _name(String user) async {
@@ -236,7 +272,7 @@ final class TimelineState {
     }
 
     try {
-      final log = MessageLog(await fetch(null));
+      final log = MessageLog(await fetch(null), _sources.user);
       bool isShort() => log.length < _firstMin || (shown != null && log.from > shown.seq && log.length < wanted);
       try {
         for (var emptyPages = 0; log.hasOlder && isShort() && emptyPages < _emptyPagesMax;) {

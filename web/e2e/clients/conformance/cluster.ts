@@ -28,9 +28,10 @@ export interface MessageExtras {
   custom?: object;
   imported?: true;
   silent?: true;
-  /** This and `reactions` are in history that was requested with `details`. */
+  /** This, `reactions` and `counts` are in history that was requested with `details`. */
   edited?: boolean;
   reactions?: Record<string, string[]>;
+  counts?: Record<string, number>;
 }
 
 const NODES = 3;

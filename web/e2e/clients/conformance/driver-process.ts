@@ -25,6 +25,7 @@ interface Commands {
     { room: string; limit: number; before?: number; details?: boolean },
     { messages: (Message & MessageExtras)[]; before: number | null },
   ];
+  reactors: [{ room: string; seq: number; emoji: string }, { users: string[] }];
   typing: [{ room: string; on: boolean }, object];
   read: [{ room: string; seq: number }, object];
   subscribe: [{ room?: string; name?: string; token?: string; token_url?: string }, { room: string }];

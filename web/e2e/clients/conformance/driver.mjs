@@ -14,6 +14,7 @@ const fieldsOf = ({ seq, user, text, at, custom, imported, silent }) => ({ seq, 
 const detailsOf = ({ edited = false, reactions = [] }) => ({
   edited,
   reactions: Object.fromEntries(reactions.map(({ emoji, users }) => [emoji, users])),
+  counts: Object.fromEntries(reactions.map(({ emoji, count }) => [emoji, count])),
 });
 
 async function fetchToken(url) {
@@ -79,6 +80,13 @@ class Session {
   async history({ room, limit, before, details }) {
     const page = await this.#client.history(room, { limit, before });
     return { messages: page.messages.map((each) => ({ ...fieldsOf(each), ...(details && detailsOf(each)) })), before: page.before };
+  }
+
+  async reactors({ room, seq, emoji }) {
+    const pages = [];
+    do pages.push(await this.#client.rest.reactions(room, seq, { emoji, cursor: pages.at(-1)?.cursor, limit: 10 }));
+    while (pages.at(-1).cursor);
+    return { users: pages.flatMap(({ reactions }) => reactions.map(({ user }) => user)) };
   }
 
   positions() {

@@ -1,6 +1,8 @@
 // Scenarios in which messages are edited, deleted and reacted to.
 
+import assert from 'node:assert/strict';
 import type { Event } from '@hubbub/sdk';
+import type { User } from '../cluster';
 import type { DriverClient, DriverEvent } from '../driver-process';
 import { texts, type Scenario, type Scene } from '../scene';
 import { expectPrefix } from '../transcript';
@@ -65,6 +67,28 @@ export const changes: Record<string, Scenario> = {
   async 'edits, deletions and reactions for a member'(scene) {
     const room = await scene.room();
     await changeAcrossOutages(scene, await scene.connect(scene.user, [room], { changes: true }), room);
+  },
+
+  async 'a popular message has totals, and its reactions are paged'(scene) {
+    const { cluster, user } = scene;
+    const crowd = await Promise.all(Array.from({ length: 24 }, () => cluster.user()));
+    const room = await cluster.room(user, crowd);
+    const seq = await cluster.post(room, user, 'popular');
+    const react = async (who: User, emoji: string): Promise<unknown> =>
+      cluster.request(
+        'PUT',
+        `/v1/rooms/${room}/messages/${seq}/reactions/${encodeURIComponent(emoji)}`,
+        undefined,
+        await cluster.accessToken(who),
+      );
+    await Promise.all(crowd.map((who) => react(who, '👍')));
+    for (const emoji of ['👍', '🎉']) await react(user, emoji);
+    const client = await scene.connect(user);
+    const { counts, reactions } = (await client.call('history', { room, limit: 1, details: true })).messages[0]!;
+    assert.deepEqual(counts, { '👍': 25, '🎉': 1 });
+    assert.deepEqual([reactions!['👍']!.length, reactions!['👍']!.at(-1)], [21, user.id]);
+    const { users } = await client.call('reactors', { room, seq, emoji: '👍' });
+    assert.deepEqual(users.toSorted(), [user, ...crowd].map(({ id }) => id).toSorted());
   },
 
   async 'edits, deletions and reactions for a viewer'(scene) {

@@ -225,6 +225,14 @@ public class HubbubClient internal constructor(
         return call { session.history(id, before, limit) }
     }
 
+    /** Returns up to [limit] (at most 200) of those who have reacted to a message, or did with [emoji], from [ReactorPage.cursor] on. */
+    public suspend fun reactors(room: String, target: Long, emoji: String? = null, cursor: String? = null, limit: Int = 50): ReactorPage {
+        val path = "/v1/rooms/${roomId(room)}/messages/${checkedTarget(target)}/reactions"
+        require(limit in 1..PAGE_SIZE) { "limit must be from 1 to $PAGE_SIZE" }
+        awaitUser()
+        return call { readReactors(rest, path, emoji, cursor, limit) }
+    }
+
     /**
      * Returns a page of the user's rooms by recent activity, with their last messages and unread counts.
      *

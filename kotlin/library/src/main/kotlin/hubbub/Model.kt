@@ -26,7 +26,7 @@ public const val SYSTEM_USER: String = "ffffffff-ffff-ffff-ffff-ffffffffffff"
  * @property silent Whether the backend sent it without an unread count or a notification.
  * @property storedAt When the server stored the message, in Unix milliseconds. It differs from [at] only for an [imported] one.
  * @property edited In history and pins, whether the text was edited.
- * @property reactions In a member's history, the IDs of the users who have reacted, by emoji.
+ * @property reactions In a member's history, the totals by emoji, the oldest first.
  */
 @Serializable
 public data class Message @JvmOverloads constructor(
@@ -45,7 +45,7 @@ public data class Message @JvmOverloads constructor(
     val silent: Boolean = false,
     val storedAt: Long = at,
     val edited: Boolean = false,
-    val reactions: Map<String, List<String>> = emptyMap(),
+    val reactions: Map<String, ReactionTotal> = emptyMap(),
 )
 
 /**

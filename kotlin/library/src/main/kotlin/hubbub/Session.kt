@@ -101,8 +101,8 @@ internal class Session(
     suspend fun history(room: String, before: Long?, limit: Int): HistoryPage {
         var page = HistoryPage(room, emptyList(), before, emptyMap())
         do {
-            val body = fields("room" to room, "before" to page.before, "limit" to limit - page.messages.size)
-            val older = request(room, "messages", body) { it.decode<Page>().also(views::page).toHistory() }
+            val body = fields("room" to room, "before" to page.before, "limit" to limit - page.messages.size, "totals" to true)
+            val older = request(room, "messages", body) { it.decode<Page>().also(views::page).toHistory(user) }
             page = older.copy(messages = older.messages + page.messages, authors = older.authors + page.authors)
         } while (page.before != null && page.messages.size < limit)
         return page
@@ -175,7 +175,7 @@ internal class Session(
 
     /** Returns the delay before the room's next fetch, and the failure if there was one. */
     private suspend fun readHistory(socket: Socket, fetch: Fetch): Pair<Long, HubbubException?> {
-        val body = fields("room" to fetch.room.id, "after" to fetch.after, "before" to fetch.before, "limit" to fetch.limit)
+        val body = fields("room" to fetch.room.id, "after" to fetch.after, "before" to fetch.before, "limit" to fetch.limit, "totals" to true)
         return socket.call("history", body) { response ->
             val error = response.exceptionOrNull() as HubbubException?
             if (error != null) return@call delivery.failed(fetch, error) to error

@@ -152,18 +152,22 @@ internal class Page(
     val authors: List<Author> = emptyList(),
     @SerialName("messages") val entries: List<ViewerEntry> = emptyList(),
     val totals: List<MessageTotals> = emptyList(),
+    val reactions: List<MessageReactions> = emptyList(),
 ) {
     val names: Map<String, String> get() = authors.associate { it.user to it.name }
 
-    /** Applies edits, reactions and deletions to the page's messages. */
-    fun toHistory(): HistoryPage {
+    /** Applies edits, reactions and deletions to the page's messages. [user] is the one who requested it. */
+    fun toHistory(user: String? = null): HistoryPage {
         val posted = events.mapNotNull { it.toMessage() } + entries.mapNotNull { it.toMessage() }
         val messages = posted.associateByTo(LinkedHashMap<Long, Message>()) { it.seq }
         val reachesStart = from <= 1 || messages.values.any { it.ordinal == 1L }
-        for (event in (events + marks).sortedBy { it.seq }.mapNotNull { it.toRoomEvent() }) {
+        val changes = (events + marks).sortedBy { it.seq }.mapNotNull { it.toRoomEvent() }
+        for (event in changes) {
             if (event is RoomEvent.Deleted) messages.remove(event.target)
             if (event is RoomEvent.Edited) messages.applyEdit(event)
-            if (event is RoomEvent.Reacted) messages.applyReaction(event)
+        }
+        for ((seq, totals) in totalsBySeq(reactions, changes.filterIsInstance<RoomEvent.Reacted>(), user)) {
+            messages[seq]?.let { messages[seq] = it.copy(reactions = totals) }
         }
         return HistoryPage(room, messages.values.toList(), from.takeUnless { reachesStart }, names)
     }
@@ -173,13 +177,6 @@ internal fun MutableMap<Long, Message>.applyEdit(edit: RoomEvent.Edited) {
     val message = get(edit.target) ?: return
     val edited = message.edited || edit.text != null || edit.encrypted
     put(edit.target, message.copy(text = edit.text ?: message.text, custom = edit.custom ?: message.custom, edited = edited))
-}
-
-private fun MutableMap<Long, Message>.applyReaction(reaction: RoomEvent.Reacted) {
-    val message = get(reaction.target) ?: return
-    val others = message.reactions[reaction.emoji].orEmpty() - reaction.user
-    val users = if (reaction.on) others + reaction.user else others
-    put(reaction.target, message.copy(reactions = (message.reactions + (reaction.emoji to users)).filterValues { it.isNotEmpty() }))
 }
 
 @Serializable

@@ -416,6 +416,20 @@ internal class ClientTest : ClientFixture() {
     }
 
     @Test
+    fun `history counts single reactions unless it has totals`() {
+        val log = RoomLog(ROOM)
+        log.post("news")
+        for ((emoji, on) in listOf("yes" to true, "no" to true, "no" to false)) {
+            log.add(fields("react" to fields("target" to 2, "emoji" to emoji, "on" to on)))
+        }
+        val counted = Page(ROOM, events = log.events).toHistory().messages.single()
+        assertEquals(mapOf("yes" to ReactionTotal(1, listOf(log.events.last().user))), counted.reactions)
+        val totals = listOf(MessageReactions(2, listOf(ReactionSummary("yes", 900, listOf("ann"), own = true))))
+        val message = Page(ROOM, events = log.events, reactions = totals).toHistory("me").messages.single()
+        assertEquals(mapOf("yes" to ReactionTotal(900, listOf("ann", "me"))), message.reactions)
+    }
+
+    @Test
     fun `history applies edits and deletions`() {
         val log = RoomLog(ROOM)
         for (text in listOf("one", "two", "three")) log.post(text)

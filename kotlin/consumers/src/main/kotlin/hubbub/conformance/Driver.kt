@@ -83,6 +83,10 @@ private class Participant(private val name: String, parent: CoroutineScope, star
                 val messages = page.messages.map { JsonObject(objectOf(*describe(it)) + if (hasDetails) detailsOf(it) else objectOf()) }
                 return objectOf("messages" to JsonArray(messages), "before" to page.before)
             }
+            "reactors" -> {
+                val users = reactorsOf(client, requireNotNull(room), command.text("seq").toLong(), command.text("emoji"))
+                return objectOf("users" to JsonArray(users.map(::toJson)))
+            }
             "positions" -> {
                 return objectOf("positions" to Json.encodeToJsonElement(Positions.serializer(), checkNotNull(client.positions())))
             }
@@ -170,8 +174,15 @@ private fun describe(message: Message): Array<Pair<String, Any?>> {
 }
 
 private fun detailsOf(message: Message): JsonObject {
-    val reactions = message.reactions.mapValues { (_, users) -> JsonArray(users.map(::toJson)) }
-    return objectOf("edited" to message.edited, "reactions" to JsonObject(reactions))
+    val reactions = message.reactions.mapValues { (_, total) -> JsonArray(total.users.map(::toJson)) }
+    val counts = message.reactions.mapValues { (_, total) -> toJson(total.count) }
+    return objectOf("edited" to message.edited, "reactions" to JsonObject(reactions), "counts" to JsonObject(counts))
+}
+
+private suspend fun reactorsOf(client: HubbubClient, room: String, seq: Long, emoji: String): List<String> {
+    val pages = mutableListOf(client.reactors(room, seq, emoji, limit = 10))
+    while (pages.last().cursor != null) pages.add(client.reactors(room, seq, emoji, pages.last().cursor, limit = 10))
+    return pages.flatMap { it.reactors }.map { it.user }
 }
 
 private fun JsonObject.optional(key: String): String? = get(key)?.jsonPrimitive?.contentOrNull
