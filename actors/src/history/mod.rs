@@ -15,6 +15,7 @@ mod floor;
 mod heads;
 mod hidden;
 mod inbox;
+mod kinds;
 mod known;
 mod lookup;
 mod memory;
@@ -88,6 +89,7 @@ pub struct Reader {
     cache: Arc<PageCache>,
     mentions: Arc<mentions::MentionCache>,
     activity: Arc<activity::ActivityCache>,
+    pub(crate) kinds: Arc<kinds::KnownKinds>,
     inbox: Arc<inbox::InboxCache>,
     unread: Arc<unread::ChunkCache>,
     viewer_settings: Arc<viewer_settings::SettingsCache>,
@@ -115,6 +117,7 @@ impl Reader {
             cache,
             mentions: Arc::default(),
             activity: Arc::default(),
+            kinds: Arc::default(),
             inbox: Arc::default(),
             unread: Arc::default(),
             viewer_settings: Arc::default(),

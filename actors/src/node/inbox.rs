@@ -207,10 +207,9 @@ impl Node {
     }
 
     /// Returns the ordinal of each of `rooms` that the user is in.
-    pub async fn ordinals(&self, user: UserId, mut rooms: Vec<RoomId>) -> Result<HashMap<RoomId, u64>, ErrorCode> {
-        rooms.sort_unstable();
-        let listed = self.services.sessions.rooms_of(user).await?;
-        let joined: Vec<RoomId> = listed.iter().map(|entry| entry.room).filter(|room| rooms.binary_search(room).is_ok()).collect();
+    pub async fn ordinals(&self, user: UserId, rooms: Vec<RoomId>) -> Result<HashMap<RoomId, u64>, ErrorCode> {
+        let listed = self.services.sessions.rooms_among(user, rooms).await?;
+        let joined: Vec<RoomId> = listed.iter().map(|entry| entry.room).collect();
         let activity = self.reader().activity_of(&joined).await.map_err(code_of)?;
         Ok(joined.into_iter().zip(activity).map(|(room, (_, ordinal, _))| (room, ordinal)).collect())
     }

@@ -9,10 +9,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::authz::Action;
 use schema::client::Status;
 use schema::error::RequestError;
-use schema::peer::{PeerRequest, PeerResponse};
+use schema::peer::{PeerRequest, PeerResponse, SessionRoom};
 use schema::server::{RoomState, UserStatus};
 use schema::wire::Format;
-use schema::{ErrorCode, Role, RoomId, UserId, limits, rest};
+use schema::{ErrorCode, Role, RoomId, RoomKind, UserId, limits, rest};
 use store::code_of;
 
 use super::Node;
@@ -102,23 +102,34 @@ impl Node {
 
     /// The user's rooms, each with a lookup of its unread mentions. Only a list that shows those needs it.
     pub async fn rooms(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
-        self.rooms_matching(user, true, |_| true).await
-    }
-
-    /// Those of the user's rooms that `filter` accepts. `mentions` and the read marker are as the session knows them.
-    pub async fn listed_rooms(&self, user: UserId, filter: impl Fn(RoomId) -> bool) -> Result<Vec<RoomState>, ErrorCode> {
-        self.rooms_matching(user, false, filter).await
-    }
-
-    /// Reads no view for rooms that `filter` rejects.
-    async fn rooms_matching(
-        &self,
-        user: UserId,
-        needs_mentions: bool,
-        filter: impl Fn(RoomId) -> bool,
-    ) -> Result<Vec<RoomState>, ErrorCode> {
         let listed = self.services.sessions.rooms_of(user).await?;
-        let listed = listed.into_iter().filter(|listed| filter(listed.room));
+        self.room_states(user, listed, true).await
+    }
+
+    /// The user's rooms. `mentions` and the read marker are as the session knows them.
+    pub async fn listed_rooms(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
+        let listed = self.services.sessions.rooms_of(user).await?;
+        self.room_states(user, listed, false).await
+    }
+
+    /// Like `listed_rooms`, for those of `rooms` that the user is in.
+    pub async fn listed_rooms_among(&self, user: UserId, rooms: Vec<RoomId>) -> Result<Vec<RoomState>, ErrorCode> {
+        let listed = self.services.sessions.rooms_among(user, rooms).await?;
+        self.room_states(user, listed, false).await
+    }
+
+    /// Like `listed_rooms`, for the rooms of some kinds. It reads a room of another kind only once, to learn its kind.
+    pub async fn listed_rooms_of_kinds(&self, user: UserId, kinds: &[RoomKind]) -> Result<Vec<RoomState>, ErrorCode> {
+        let known = &self.reader().kinds;
+        let mut listed = self.services.sessions.rooms_of(user).await?;
+        listed.retain(|entry| known.get(entry.room).is_none_or(|kind| kinds.contains(&kind)));
+        let mut states = self.room_states(user, listed, false).await?;
+        states.iter().for_each(|state| known.insert(state.room, state.kind));
+        states.retain(|state| kinds.contains(&state.kind));
+        Ok(states)
+    }
+
+    async fn room_states(&self, user: UserId, listed: Vec<SessionRoom>, needs_mentions: bool) -> Result<Vec<RoomState>, ErrorCode> {
         let rooms = stream::iter(listed).map(async |entry| {
             let Some(view) = self.listed_view(entry.room).await? else { return Ok::<_, ErrorCode>(None) };
             let entry = if needs_mentions { self.services.reader.with_mentions(user, entry, &view).await } else { entry };
@@ -129,7 +140,8 @@ impl Node {
 
     pub async fn room(&self, user: UserId, room: RoomId) -> Result<RoomState, ErrorCode> {
         self.check_member(room, user).await?;
-        self.rooms_matching(user, true, |candidate| candidate == room).await?.pop().ok_or(ErrorCode::NotFound)
+        let listed = self.services.sessions.rooms_among(user, vec![room]).await?;
+        self.room_states(user, listed, true).await?.pop().ok_or(ErrorCode::NotFound)
     }
 
     pub async fn members(

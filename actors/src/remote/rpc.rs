@@ -52,7 +52,10 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, deadli
             Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), changed_users: None },
             None => PeerResponse::Unavailable,
         },
-        PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } | PeerRequest::RoomsAfter { user, .. }
+        PeerRequest::Attach { user, .. }
+        | PeerRequest::Rooms { user }
+        | PeerRequest::RoomsAfter { user, .. }
+        | PeerRequest::RoomsAmong { user, .. }
             if ctx.env.router.session_owner(user).is_some() =>
         {
             PeerResponse::NotOwner
@@ -65,11 +68,15 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, deadli
             }
         }
         PeerRequest::Rooms { user } => {
-            ctx.sessions.session_rooms(user).await.map_or(PeerResponse::Unavailable, |rooms| ctx.sessions.rooms_response(rooms, None))
+            ctx.sessions.session_rooms(user, None).await.map_or(PeerResponse::Unavailable, |rooms| ctx.sessions.rooms_response(rooms, None))
         }
         PeerRequest::RoomsAfter { user, after } => {
-            let rooms = ctx.sessions.session_rooms(user).await;
+            let rooms = ctx.sessions.session_rooms(user, None).await;
             rooms.map_or(PeerResponse::Unavailable, |rooms| ctx.sessions.rooms_response(rooms, Some(after)))
+        }
+        PeerRequest::RoomsAmong { user, rooms } => {
+            let rooms = ctx.sessions.session_rooms(user, Some(rooms)).await;
+            rooms.map_or(PeerResponse::Unavailable, |rooms| ctx.sessions.rooms_response(rooms, None))
         }
         PeerRequest::Activity { rooms } => {
             ctx.reader.local_activity(&rooms).await.map_or(PeerResponse::Unavailable, |rooms| PeerResponse::Activity { rooms })

@@ -31,6 +31,8 @@ pub enum SessionMessage {
     },
     /// Returns the room list without attaching a connection, for REST.
     Rooms {
+        /// Limits the list to these rooms.
+        among: Option<Vec<RoomId>>,
         answer: oneshot::Sender<Vec<SessionRoom>>,
     },
     Event(Input),
@@ -174,7 +176,10 @@ impl Actor for SessionActor {
                 }
                 let _ = response.send(rooms);
             }
-            SessionMessage::Rooms { answer: response } => drop(response.send(state.core().rooms())),
+            SessionMessage::Rooms { among: None, answer } => drop(answer.send(state.core().rooms())),
+            SessionMessage::Rooms { among: Some(rooms), answer } => {
+                drop(answer.send(rooms.into_iter().filter_map(|room| state.core().room(room)).collect()));
+            }
             SessionMessage::Event(Input::Joined { room, role, seq }) => {
                 if let Err(error) = Box::pin(state.join(room, role, seq)).await {
                     tracing::warn!(%error, "failed to add a room to a session; reloading it later");

@@ -1,6 +1,7 @@
 //! Sends a session's room list to another node, in several responses if it exceeds one frame.
 
 use cluster::NodeId;
+use schema::level::Capability;
 use schema::peer::{PeerRequest, PeerResponse, SessionRoom};
 use schema::{ErrorCode, RoomId, UserId};
 
@@ -14,9 +15,24 @@ impl Sessions {
     /// Returns the user's rooms in ID order, wherever the session is.
     pub(crate) async fn rooms_of(&self, user: UserId) -> Result<Vec<SessionRoom>, ErrorCode> {
         match self.env.router.session_owner(user) {
-            None => self.session_rooms(user).await,
+            None => self.session_rooms(user, None).await,
             Some(owner) => self.fetch_rooms(owner, user, &PeerRequest::Rooms { user }).await.ok_or(ErrorCode::Unavailable),
         }
+    }
+
+    /// Like `rooms_of`, for those of `wanted` that the user is in. Its cost does not depend on the user's other rooms.
+    pub(crate) async fn rooms_among(&self, user: UserId, mut wanted: Vec<RoomId>) -> Result<Vec<SessionRoom>, ErrorCode> {
+        wanted.sort_unstable();
+        wanted.dedup();
+        let Some(owner) = self.env.router.session_owner(user) else { return self.session_rooms(user, Some(wanted)).await };
+        let request = match self.env.ring.supports(Capability::SafeDefaults) && wanted.len() <= FRAME_BYTES / ROOM_BYTES {
+            true => PeerRequest::RoomsAmong { user, rooms: wanted.clone() },
+            false => PeerRequest::Rooms { user },
+        };
+        let mut rooms = self.fetch_rooms(owner, user, &request).await.ok_or(ErrorCode::Unavailable)?;
+        // The parts after the first have all rooms.
+        rooms.retain(|entry| wanted.binary_search(&entry.room).is_ok());
+        Ok(rooms)
     }
 
     /// Sends a request whose response is the user's room list, and fetches the remaining parts. `None` unless all of them arrive.

@@ -41,11 +41,11 @@ pub struct Sessions {
 }
 
 impl Sessions {
-    /// Returns the rooms of a user whose session is local.
-    pub(crate) async fn session_rooms(&self, user: UserId) -> Result<Vec<SessionRoom>, ErrorCode> {
+    /// Returns the rooms of a user whose session is local: all of them, or those `among` a list.
+    pub(crate) async fn session_rooms(&self, user: UserId, among: Option<Vec<RoomId>>) -> Result<Vec<SessionRoom>, ErrorCode> {
         self.confirm_ownership(user).await?;
         let (sender, receiver) = oneshot::channel();
-        self.send_to_session(user, SessionMessage::Rooms { answer: sender });
+        self.send_to_session(user, SessionMessage::Rooms { among, answer: sender });
         receiver.await.map_err(|_| ErrorCode::Unavailable)
     }
     /// Errors: `unavailable` if another node may own the session by now.

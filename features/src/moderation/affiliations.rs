@@ -14,8 +14,8 @@ impl Moderation {
     pub async fn affiliations(&self, caller: UserId, users: &[UserId]) -> Result<Vec<Affiliation>, RequestError> {
         let host = &self.host;
         let unaccepted = self.blocks.unaccepted_rooms(caller).await?;
-        let mut workspaces = host.room_states(caller).await?;
-        workspaces.retain(|state| state.kind == RoomKind::Workspace && !unaccepted.contains(&state.room));
+        let mut workspaces = host.room_states(caller, RoomKind::Workspace).await?;
+        workspaces.retain(|state| !unaccepted.contains(&state.room));
         workspaces.sort_by_key(|state| std::cmp::Reverse(state.members));
         workspaces.truncate(WORKSPACES_MAX);
         let mut found: Vec<_> = users.iter().map(|&user| Affiliation { user, workspaces: Vec::new(), external: false }).collect();

@@ -51,7 +51,7 @@ impl Groups {
 
     /// The most recently active match. Rooms of the server API and of imports count too.
     async fn find(&self, caller: UserId, users: &[UserId]) -> Result<Option<RoomId>, RequestError> {
-        let mut rooms = self.host.room_states(caller).await?;
+        let mut rooms = self.host.room_states(caller, RoomKind::Group).await?;
         rooms.retain(|state| is_unnamed_group(state.kind, &state.settings) && state.members as usize == users.len());
         rooms.sort_by_key(|state| std::cmp::Reverse(state.at));
         for state in rooms {

@@ -77,6 +77,6 @@ fn listing_rooms_for_a_search_looks_up_no_mentions() {
     cluster.project();
     assert_eq!(node.runtime.block_on(node.node.rooms(reader)).unwrap().len(), 1);
     assert!(counting.take().reads.contains(&Table::Mentions));
-    assert_eq!(node.runtime.block_on(node.node.listed_rooms(reader, |_| true)).unwrap().len(), 1);
+    assert_eq!(node.runtime.block_on(node.node.listed_rooms(reader)).unwrap().len(), 1);
     assert!(!counting.take().reads.contains(&Table::Mentions));
 }

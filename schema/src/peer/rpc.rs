@@ -90,6 +90,8 @@ pub enum PeerRequest {
     ConfirmChanges { changes: Vec<(UserId, RoomId, u64)>, slots: Vec<SlotId> },
     /// To the node that holds a stream of the HTTP fallback, from feature level 4. The sender has checked the client's secret.
     Fallback { stream: String, request: FallbackRequest },
+    /// To a user's session owner, from feature level 5: like `Rooms`, for those of `rooms` that the user is in.
+    RoomsAmong { user: UserId, rooms: Vec<RoomId> },
 }
 
 /// A request to a service on the room's owner node.

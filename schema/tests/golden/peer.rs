@@ -164,6 +164,7 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Attach "attach_again" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), is_reattach: true },
         Rooms "rooms" => PeerRequest::Rooms { user },
         RoomsAfter "rooms_after" => PeerRequest::RoomsAfter { user, after: room },
+        RoomsAmong "rooms_among" => PeerRequest::RoomsAmong { user, rooms: vec![room] },
         Activity "activity" => PeerRequest::Activity { rooms: vec![room] },
         RecentMemberships "recent_memberships" => PeerRequest::RecentMemberships { user },
         Presence "presence" => PeerRequest::Presence { user, rooms: vec![room], users: vec![bob()] },

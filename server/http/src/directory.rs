@@ -48,7 +48,8 @@ pub async fn search(http: &Http, who: Identity, workspace: Option<RoomId>, text:
         let hidden = unlisted(tenants, &candidates).await?;
         users.extend(candidates.into_iter().filter(|user| !hidden.contains(user)));
     }
-    let rooms = http.0.node.listed_rooms(caller, |_| true).await?;
+    let kinds: &[RoomKind] = if is_confined { &[RoomKind::Workspace] } else { &[RoomKind::Workspace, RoomKind::Group, RoomKind::Direct] };
+    let rooms = http.0.node.listed_rooms_of_kinds(caller, kinds).await?;
     for room in &rooms {
         if room.kind == RoomKind::Workspace {
             users.extend(Box::pin(workspace_candidates(http, caller, room.room, text, limit)).await?);

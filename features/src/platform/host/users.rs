@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use schema::client::Status;
 use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, Key};
 use schema::server::RoomState;
-use schema::{ErrorCode, RoomId, UserId};
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use store::{Error, Range, RecordsExt, Write};
 
 use super::{Host, now_ms};
@@ -34,9 +34,9 @@ impl Host {
         self.without_hidden(user, self.joined_rooms(user).await?).await
     }
 
-    /// The room list of the user's session, which this call wakes. Mentions are not looked up.
-    pub(crate) async fn room_states(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
-        Box::pin(self.node.listed_rooms(user, |_| true)).await
+    /// The user's rooms of one kind. This call wakes the user's session. Mentions are not looked up.
+    pub(crate) async fn room_states(&self, user: UserId, kind: RoomKind) -> Result<Vec<RoomState>, ErrorCode> {
+        Box::pin(self.node.listed_rooms_of_kinds(user, &[kind])).await
     }
 
     /// The ordinal of each of `rooms` that the user is in. This call wakes the user's session.

@@ -76,7 +76,7 @@ impl<'a> Names<'a> {
     }
 
     async fn own_rooms(&self) -> Result<&Vec<RoomState>, Problem> {
-        Ok(self.own_rooms.get_or_try_init(|| Box::pin(self.http.0.node.listed_rooms(self.caller.user, |_| true))).await?)
+        Ok(self.own_rooms.get_or_try_init(|| Box::pin(self.http.0.node.listed_rooms(self.caller.user))).await?)
     }
 
     /// The rooms, if each name is the ID of one of the caller's conversations. It reads no other room.
@@ -85,7 +85,7 @@ impl<'a> Names<'a> {
         let Some(ids) = ids.filter(|ids| !ids.is_empty()) else { return Ok(None) };
         let mut rooms: Vec<RoomState> = match self.own_rooms.get() {
             Some(own) => own.iter().filter(|own| ids.contains(&own.room)).cloned().collect(),
-            None => Box::pin(self.http.0.node.listed_rooms(self.caller.user, |room| ids.contains(&room))).await?,
+            None => Box::pin(self.http.0.node.listed_rooms_among(self.caller.user, ids.iter().copied().collect())).await?,
         };
         rooms.retain(|room| room.kind != RoomKind::Workspace);
         Ok((rooms.len() == ids.len()).then_some(rooms))
