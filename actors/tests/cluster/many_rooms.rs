@@ -96,3 +96,31 @@ async fn every_node_orders_the_inbox_by_the_activity_at_the_owners() {
         assert!(cluster.node(node).rpc_count() - before < 50, "the RPCs must not grow with the user's rooms");
     }
 }
+
+/// The user's whole list would take more than one response.
+#[tokio::test(start_paused = true)]
+async fn one_room_is_read_without_the_others() {
+    let cluster = TestCluster::new(2).await;
+    let user = cluster.user_owned_by(1);
+    seed_rooms(&cluster, user, 12_000).await;
+    let room = cluster.create_group(2, 2, user, &[]).await;
+    cluster.node(2).node.flush().await.unwrap();
+    let before = cluster.node(2).rpc_count();
+    assert_eq!(cluster.node(2).node.room(user, room).await.unwrap().room, room);
+    assert_eq!(cluster.node(2).rpc_count() - before, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rooms_of_another_kind_are_read_only_once() {
+    const SEEDED: u64 = 200;
+    let cluster = TestCluster::new(2).await;
+    let user = cluster.user_owned_by(1);
+    seed_rooms(&cluster, user, SEEDED).await;
+    let node = cluster.node(1);
+    assert!(node.node.listed_rooms_of_kinds(user, &[RoomKind::Workspace]).await.unwrap().is_empty());
+    let before = node.rpc_count();
+    assert!(node.node.listed_rooms_of_kinds(user, &[RoomKind::Workspace]).await.unwrap().is_empty());
+    assert_eq!(node.rpc_count(), before);
+    assert_eq!(node.node.listed_rooms_of_kinds(user, &[RoomKind::Group]).await.unwrap().len() as u64, SEEDED);
+    assert!(node.rpc_count() > before, "reading the rooms takes RPCs");
+}
