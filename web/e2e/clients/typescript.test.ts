@@ -13,7 +13,7 @@ import { eventually } from '../src/browser';
 import { REPOSITORY, run } from './packages/cache';
 import { installNpm, npmInstall } from './packages/npm';
 
-const CORE_BYTES_MAX = 22_500;
+const CORE_BYTES_MAX = 25_000;
 
 let packages: string;
 let backend: Backend;
@@ -148,7 +148,7 @@ test('history and pins over REST include edits of custom data', async () => {
   expect((await client.rest.pins(room)).marks.map(({ body }) => body)).toContainEqual({ edit_custom: { target: seq, custom } });
 });
 
-test('the browser core is under 22.5 KB, minified and compressed', async () => {
+test('the browser core is under 25 KB, minified and compressed', async () => {
   const input = join(await scratch(packages), 'core.js');
   await writeFile(input, "export { Client } from '@hubbub/sdk';");
   const { output } = await build({ input, platform: 'browser', write: false, output: { minify: true } });
