@@ -6,6 +6,7 @@ import 'dart:io';
 import 'dart:math';
 
 import 'package:hubbub/hubbub.dart';
+import 'package:hubbub/src/delivery.dart';
 import 'package:hubbub/src/message_log.dart';
 import 'package:hubbub/src/state/room_row.dart';
 import 'package:hubbub/src/state/sorted_rooms.dart';
@@ -28,6 +29,23 @@ void main(List<String> arguments) {
   }
   _checkOrder(vectors.get('row'));
   _checkTotals();
+  _checkRemovalAfterGap();
+}
+
+void _checkRemovalAfterGap() {
+  final delivery = Delivery(null, () {});
+  final rooms = [
+    {'room': 'a', 'head': 2},
+  ];
+  delivery.ready({'installation': 'first', 'user': 'me', 'rooms': rooms}, null);
+  delivery.gap('a', 9);
+  final body = {
+    'member': {'user': 'me', 'role': null},
+  };
+  delivery.event(
+    RoomEvent.fromJson({'room': 'a', 'seq': 10, 'ordinal': 0, 'at': 0, 'user': 'u', 'cmid': 'c', 'body': body}),
+  );
+  expect([delivery.queue.single.seq, delivery.isMember('a'), delivery.nextFetch()], [10, false, null]);
 }
 
 /// A popular message stays small, and its count is exact unless it is listed as estimated.

@@ -226,6 +226,15 @@ class DeliveryTest(unittest.TestCase):
             world.now += 20
         self.assertEqual((world.delivery.fetches(world.now), world.notices), ([], [RoomClosed("a", 2, "removed")]))
 
+    def test_a_removal_after_a_gap_is_reported_at_the_first_refusal(self):
+        world = self.world
+        world.append("a", *[{"member": {"user": f"other{n}", "role": None}} for n in range(7)])
+        world.receive("gap", {"room": "a", "from": 3, "to": 9})
+        world.append("a", LEAVE, live=True)
+        self.assertEqual(len(world.delivery.fetches(world.now)), 1)
+        world.delivery.fetched("a", RealtimeError("", "not_found"), world.now)
+        self.assertEqual(world.notices, [RoomClosed("a", 2, "removed")])
+
     def test_positions_count_only_what_was_taken(self):
         world = self.world
         world.append("a", text("1"), text("2"), live=True)

@@ -247,7 +247,9 @@ final class Delivery {
       room.held[event.seq] = event;
     }
     // A replayed removal is void if the user has joined again since.
-    if (event.seq > (room.memberAt ?? event.seq) && _membership(event, _user) == false) _endMembership(room);
+    if (event.seq > (room.memberAt ?? event.seq) && _membership(event, _user) == false) {
+      _endMembership(room, event);
+    }
     _want(room, event.seq);
   }
 
@@ -336,13 +338,15 @@ final class Delivery {
     return true;
   }
 
-  void _endMembership(RoomStream room) {
+  void _endMembership(RoomStream room, [RoomEvent? removal]) {
     if (!room.isViewer) {
       // History is no longer readable, so deliver what has arrived and follows without a hole.
       if (room.search != null && room.held.isNotEmpty) room.cursor = room.held.firstKey()! - 1;
       room.search = null;
       _advance(room);
       room.held.clear();
+      // The removal itself is always delivered. In a bulk change it follows a gap.
+      if (removal != null && room.cursor < removal.seq) _accept(room..cursor = removal.seq - 1, removal);
     }
     room.memberAt = null;
     _moved.add(room.id);

@@ -323,7 +323,9 @@ class Delivery:
         room.refusals += not error.temporary
         if error.code == "rate_limited":
             self._paused_until = room.retry_at
-        if room.is_member and room.refusals >= REFUSALS_MAX and error.code in ("not_found", "not_member", "forbidden"):
+        # In a bulk change, the user's removal follows a gap that they can no longer read.
+        is_removed = room.refusals >= REFUSALS_MAX or not room.may_be_member
+        if room.is_member and is_removed and error.code in ("not_found", "not_member", "forbidden"):
             self._removed(key)
 
     def _ready(self, frame: Json, now: float) -> None:
