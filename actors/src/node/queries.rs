@@ -267,7 +267,11 @@ impl Node {
         self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
         let mut rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
         self.services.reader.remove_hidden(user, &mut rooms).await.map_err(code_of)?;
-        let rooms: Vec<RoomId> = rooms.into_keys().collect();
+        self.presence_through(user, rooms.into_keys().collect(), users).await
+    }
+
+    /// The presence of `users` as `user` may see it through `rooms`, which are sorted and which `user` is in.
+    pub(super) async fn presence_through(&self, user: UserId, rooms: Vec<RoomId>, users: &[UserId]) -> Result<Vec<UserStatus>, ErrorCode> {
         let mut statuses = self.presence_among(user, rooms.clone(), users).await;
         let Some(source) = self.reader().restrictions.get() else { return Ok(statuses) };
         let is_visible = |presence: &UserStatus| presence.user != user && presence.status != Status::Offline;

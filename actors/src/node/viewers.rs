@@ -81,10 +81,13 @@ impl Node {
         mut after: Option<UserId>,
         limit: usize,
     ) -> Result<(Vec<UserStatus>, Option<UserId>), ErrorCode> {
+        self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
+        let rooms = self.reader().without_hidden(user, vec![room]).await.map_err(code_of)?;
         let mut online = Vec::new();
         for _ in 0..MEMBERS_SCANNED_MAX / limits::PAGE_MAX {
             let members: Vec<UserId> = self.members(user, room, after, limits::PAGE_MAX).await?.iter().map(|member| member.user).collect();
-            online.extend(self.presence_of(user, &members).await?.into_iter().filter(|presence| presence.status != Status::Offline));
+            let statuses = self.presence_through(user, rooms.clone(), &members).await?;
+            online.extend(statuses.into_iter().filter(|presence| presence.status != Status::Offline));
             after = members.get(limits::PAGE_MAX - 1).copied();
             if online.len() > limit {
                 online.truncate(limit);

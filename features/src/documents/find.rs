@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::error::RequestError;
-use schema::record::{DocumentEntry, DocumentLog};
+use schema::record::{DocumentCatalog, DocumentEntry, DocumentLog};
 use schema::rest::{DocumentHit, DocumentHits, SnippetPart};
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use search::Expression;
@@ -23,7 +23,7 @@ use crate::platform::shares::FairSemaphore;
 const HITS_MAX: usize = 20;
 /// After this long, a request returns a short page with a cursor.
 const TIME_SLICE: Duration = Duration::from_secs(1);
-const ROOMS_AT_ONCE: usize = 32;
+const ROOMS_AT_ONCE: usize = 128;
 const SEARCHES_AT_ONCE: usize = 4;
 const CACHE_BOUNDS: Bounds = Bounds { shards: 8, ..Bounds::up_to(64 << 20) };
 
@@ -45,6 +45,11 @@ impl Finder {
         }
     }
 
+    /// False if the query finds nothing in any room.
+    pub fn can_match(&self, query: &Expression) -> bool {
+        query.has.is_empty() && (!query.words.is_empty() || query.has_filters())
+    }
+
     /// `creators` and `rooms` are the query's `from:` and `in:` filters, resolved.
     pub async fn find(
         &self,
@@ -56,13 +61,15 @@ impl Finder {
     ) -> Result<DocumentHits, RequestError> {
         let query: Expression = query.into();
         let mut found = DocumentHits { hits: Vec::new(), cursor: None };
-        if !query.has.is_empty() || (query.words.is_empty() && !query.has_filters()) {
+        if !self.can_match(&query) {
             return Ok(found);
         }
         let _permit = self.permits.acquire(crate::tenants::share_of(&self.host, user).await).await;
         let mut candidates: Vec<(RoomId, DocumentEntry)> = Vec::new();
         for chunk in rooms.chunks(ROOMS_AT_ONCE) {
-            let reads: Vec<_> = chunk.iter().map(|room| self.readable(user, *room)).collect();
+            let keys = chunk.iter().map(|room| DocumentCatalog::key_of(*room)).collect();
+            let catalogs = chunk.iter().zip(rows::get_all::<DocumentCatalog>(&self.host, keys).await?);
+            let reads: Vec<_> = catalogs.filter_map(|(room, catalog)| Some(self.readable(user, *room, catalog?.entries))).collect();
             candidates.extend(try_join_all(reads).await?.into_iter().flatten());
         }
         candidates.retain(|(_, entry)| query.from.is_empty() || creators.contains(&entry.created_by));
@@ -83,8 +90,12 @@ impl Finder {
         Ok(found)
     }
 
-    async fn readable(&self, user: UserId, room: RoomId) -> Result<Vec<(RoomId, DocumentEntry)>, RequestError> {
-        let entries = catalog::entries(&self.host, room).await?;
+    async fn readable(
+        &self,
+        user: UserId,
+        room: RoomId,
+        entries: Vec<DocumentEntry>,
+    ) -> Result<Vec<(RoomId, DocumentEntry)>, RequestError> {
         if entries.is_empty() || !self.host.may(user, room, Action::Read).await? {
             return Ok(Vec::new());
         }

@@ -82,12 +82,12 @@ impl ServerRooms {
             (None, Some(workspace), _) if self.host.room(workspace).await?.is_none_or(|view| view.kind != RoomKind::Workspace) => {
                 Vec::new()
             }
-            (None, Some(workspace), _) => self.host.channels_of(workspace, None).await?,
+            (None, Some(workspace), _) => self.host.channel_page(workspace, parse(cursor)?, limit).await?,
             (None, None, Some(tenant)) => {
                 // The tenant's index lacks the workspace, and channels that other keys created.
                 let mut ids = tenants.rooms(tenant, parse(cursor)?, limit).await?;
                 if !self.host.is_deleted(tenant).await? {
-                    ids.extend(self.host.channels_of(tenant, None).await?);
+                    ids.extend(self.host.channel_page(tenant, parse(cursor)?, limit).await?);
                     ids.push(tenant);
                 }
                 ids

@@ -91,6 +91,12 @@ impl Host {
         }
     }
 
+    /// The workspace's first `limit` channels after `after`, in ID order.
+    pub(crate) async fn channel_page(&self, workspace: RoomId, after: Option<RoomId>, limit: usize) -> Result<Vec<RoomId>, ErrorCode> {
+        let page = self.node.all_channels(UserId::SYSTEM, workspace, after, limit).await?;
+        Ok(page.into_iter().map(|entry| entry.room).collect())
+    }
+
     /// The channels that `member` has joined, or all of them.
     pub(crate) async fn channels_of(&self, workspace: RoomId, member: Option<UserId>) -> Result<Vec<RoomId>, ErrorCode> {
         let mut channels = Vec::new();

@@ -33,7 +33,7 @@ pub async fn search(
     let cursor = parse_cursor(&cursor, |text| text.parse().ok().map(DocumentId))?;
     let query = Expression::parse(&q, &tz, features::now_ms());
     let names = Names::new(&http, who);
-    if query.has_clause_filters() {
+    if query.has_clause_filters() || !documents.finder.can_match(&query) {
         return Ok(Json(DocumentHits { hits: Vec::new(), cursor: None }));
     }
     let creators = names.users(&query.from).await?;
