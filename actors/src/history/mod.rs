@@ -70,6 +70,7 @@ pub use pins::Pinned;
 pub(crate) use prefetched::{PrefetchedTail, replayed_range};
 pub(crate) use rooms::{ROOMS_PAGE, presence_rooms, room_list, rooms_in, with_remaining_rows};
 pub use selected::SelectedMessages;
+pub use tally::canonical_emoji;
 pub use transcript::{AnnotatedMessages, PageStart};
 pub use unread::Unread;
 pub(crate) use unread::{Counted, OverBudget, ScanBudget};

@@ -10,8 +10,6 @@ use schema::UserId;
 use schema::emoji::{is_text, without_selectors};
 use schema::rest::{ReactionEntry, ReactionSummary};
 
-use crate::canonical_emoji;
-
 /// The users listed per emoji.
 pub(super) const REACTORS_MAX: usize = 20;
 /// Estimates that include the unused space in the trees' nodes.
@@ -79,6 +77,11 @@ impl Reactors {
     fn spelling(&self, key: &str) -> String {
         canonical_emoji(key).unwrap_or(&self.spellings[self.oldest[0].2 as usize]).to_owned()
     }
+}
+
+/// The fully-qualified spelling (Unicode TS #51). `None` if the text is not an emoji.
+pub fn canonical_emoji(emoji: &str) -> Option<&'static str> {
+    emojis::get(&without_selectors(emoji).collect::<String>()).map(emojis::Emoji::as_str)
 }
 
 fn key_of(emoji: &str) -> String {

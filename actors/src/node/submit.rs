@@ -11,10 +11,10 @@ use tokio::sync::oneshot;
 use uuid::Uuid;
 
 use super::Node;
+use crate::history::canonical_emoji;
 use crate::limits::RETRY_NODE_MS;
 use crate::limits::shed::Class;
 use crate::room::Request;
-use crate::room::reactions::canonical_emoji;
 use crate::room::reply::{Destination, Responder};
 
 /// The error text for an invalid new room ID. The REST handler makes the same check earlier.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
-use schema::emoji::{same, without_selectors};
+use schema::emoji::same;
 use schema::record::Annotation;
 use schema::{Cmid, Event, EventBody, RoomId, UserId};
 use store::{Range, Records, RecordsExt};
@@ -13,15 +13,10 @@ use uuid::Uuid;
 
 use super::reply::{Destination, Responder};
 use super::{Request, Rooms};
-use crate::history::Reader;
+use crate::history::{Reader, canonical_emoji};
 
 /// Stored reactions of one user to one message that start with the same character.
 const SPELLINGS_MAX: usize = 1_000;
-
-/// The fully-qualified spelling (Unicode TS #51). `None` if the text is not an emoji.
-pub fn canonical_emoji(emoji: &str) -> Option<&'static str> {
-    emojis::get(&without_selectors(emoji).collect::<String>()).map(emojis::Emoji::as_str)
-}
 
 /// Each reaction that the user has added to or removed from the message, and whether it is on.
 pub(super) async fn of_user(

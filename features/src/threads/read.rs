@@ -1,6 +1,5 @@
 //! Reads thread summaries, a thread's replies and a user's followed threads.
 
-use actors::history::{ReadPermit, SelectedMessages};
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::error::RequestError;
@@ -14,6 +13,7 @@ use super::markers::is_followed;
 use super::{Threads, list, read_seq, rows};
 use crate::platform::batches::in_batches;
 use crate::platform::current;
+use crate::platform::host::{ReadPermit, SelectedMessages};
 
 const UNREAD_MAX: u64 = 100;
 const LATEST_MAX: usize = 3;

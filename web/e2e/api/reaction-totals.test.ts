@@ -37,13 +37,21 @@ function totalsTests(start: () => Promise<Deployment>): void {
     await api.ask('PUT', `${base}/messages/${seq}/pin`, ann);
     await react(ann, '👍');
     const paths = [`messages?before=${seq + 1}&`, 'messages?compact=true&', 'pins?', `threads/${seq}?`];
-    for (const [method, count] of [['PUT', 2], ['PUT', 2], ['DELETE', 1], ['DELETE', 1]] as const) {
+    for (const [method, count] of [
+      ['PUT', 2],
+      ['PUT', 2],
+      ['DELETE', 1],
+      ['DELETE', 1],
+    ] as const) {
       const last = await react(ben, '👍', method);
       const reactions = [{ seq, as_of: last.seq, totals: [{ emoji: '👍', count, users: [ann.id, ben.id].slice(0, count), own: true }] }];
       for (const node of nodes.urls.map((url) => new Api(url))) {
         expect(await node.ask('GET', `${base}/reactions?seqs=1,${seq}`, ann)).toEqual({ reactions });
         for (const path of paths) {
-          expect(await node.ask('GET', `${base}/${path}totals=true`, ann), path).toMatchObject({ reactions, marks: [{ body: { pin: {} } }] });
+          expect(await node.ask('GET', `${base}/${path}totals=true`, ann), path).toMatchObject({
+            reactions,
+            marks: [{ body: { pin: {} } }],
+          });
         }
       }
     }
@@ -63,4 +71,4 @@ function totalsTests(start: () => Promise<Deployment>): void {
 }
 
 describe('one node', () => totalsTests(oneNode));
-describe('two nodes', { tags: ['cluster'] }, () => totalsTests(twoNodes));
+describe('two nodes', { tags: 'cluster' }, () => totalsTests(twoNodes));

@@ -21,7 +21,8 @@ use std::sync::Arc;
 
 use actors::Node;
 pub(crate) use actors::clock::TOLERANCE_MS as CLOCK_TOLERANCE_MS;
-pub(crate) use actors::history::empty_if_damaged;
+pub use actors::history::ReadPermit;
+pub(crate) use actors::history::{SelectedMessages, empty_if_damaged};
 pub(crate) use actors::node::RoomSelection;
 pub(crate) use actors::projector::author_spans;
 pub(crate) use actors::room::{reference_to, resolve_references};
