@@ -81,6 +81,10 @@ final class Socket {
     try {
       send(type, {'id': id, ...body});
       return await scope.wait(result.future);
+    } on HubbubException catch (error) {
+      if (error.code != 'bad_request' || !body.containsKey('totals')) rethrow;
+      // A 0.6.0 node refuses this field, and sends single reactions without it.
+      return call(type, {...body}..remove('totals'), onResponse: onResponse);
     } finally {
       deadline.cancel();
       _calls.remove(id);

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
+from functools import partial
 from itertools import count
 from typing import Any
 
@@ -124,9 +125,18 @@ class Link:
         """Call `on_reply` once: with the response, or with `offline` if the link closes first. `subscribe` yields its `snapshot`."""
         if self.closed.is_set():
             return on_reply(RealtimeError("the connection closed"))
+        if "totals" in body:
+            on_reply = partial(self._repeat_without_totals, kind, body, on_reply)
         number = next(self._ids)
         self.send(kind, {**body, "id": number})
         self._pending[number] = Pending(kind, on_reply, time.monotonic() + RESPONSE_TIMEOUT_S)
+
+    def _repeat_without_totals(self, kind: str, body: Json, on_reply: OnReply, reply: Json | RealtimeError) -> None:
+        """A 0.6.0 node refuses the field `totals`, and sends single reactions without it."""
+        if isinstance(reply, RealtimeError) and reply.code == "bad_request":
+            self.request(kind, {name: value for name, value in body.items() if name != "totals"}, on_reply)
+        else:
+            on_reply(reply)
 
     async def run(self) -> None:
         """Serve the socket until it fails, then close it and raise the cause."""

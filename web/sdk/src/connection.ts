@@ -5,6 +5,7 @@ import { CLOSE_REVOKED, CLOSE_STALE_TOKEN, RequestError } from './codes';
 import { Emitter } from './emitter';
 import { checkFrame } from './frame-check';
 import type { Link } from './link';
+import { withTotalsIfKnown } from './retry';
 import { connectionCore, type ConnectionState, type Core, type SocketOptions } from './socket/core';
 import { errorOf, ID_MAX } from './socket/requests';
 import { callForToken, TOKEN_RENEWALS_MAX } from './tokens';
@@ -105,7 +106,7 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
   }
 
   async history(query: Requests['history']): Promise<Page> {
-    const response = await this.request('history', query);
+    const response = await withTotalsIfKnown(query, (each) => this.request('history', each));
     if ('history' in response) return response.history;
     throw badAnswer();
   }

@@ -1,9 +1,9 @@
 // The REST side: one function that asks, with the access token, and turns problem+json into an error with the code of the one table.
 
-import type { RequestError } from './codes';
 import { decodePage } from './events';
 import { LEVEL } from './generated/types';
 import { queryString, readError, readJson, send } from './http';
+import { withTotalsIfKnown } from './retry';
 import type {
   ChannelEntry, Device, MemberEntry, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
   Pins, ReactionPage, RoomReactions,
@@ -37,14 +37,8 @@ export async function ask<T>(base: string, path: string, access: string | null, 
   });
 }
 
-/** Reads a page that may ask for reactions as `totals`. A 0.6.0 node refuses that, and is asked again for single reactions. */
-export function askPage<T>(ask: Ask, path: string, { totals, ...query }: NonNullable<Asking['query']>): Promise<T> {
-  if (!totals) return ask(path, { query });
-  return ask<T>(path, { query: { ...query, totals } }).catch((error: Partial<RequestError>) => {
-    if (error.code !== 'bad_request') throw error;
-    return ask<T>(path, { query });
-  });
-}
+/** Reads a page whose query may have `totals`. */
+export const askPage = <T>(ask: Ask, path: string, asked: NonNullable<Asking['query']>): Promise<T> => withTotalsIfKnown(asked, (query) => ask<T>(path, { query }));
 
 /** Every list and look-up that the app needs. */
 export const reads = (ask: Ask) => ({

@@ -17,6 +17,16 @@ export async function retry<T>(request: () => Promise<T>): Promise<T> {
   }
 }
 
+/** Sends a query that may ask for reactions as `totals`. A 0.6.0 node refuses that, and is asked again for single reactions. */
+export function withTotalsIfKnown<Query extends { totals?: unknown }, T>(query: Query, request: (query: Query) => Promise<T>): Promise<T> {
+  if (query.totals === undefined) return request(query);
+  return request(query).catch((error: Partial<RequestError>) => {
+    if (error.code !== 'bad_request') throw error;
+    const { totals: _totals, ...others } = query;
+    return request(others as Query);
+  });
+}
+
 /** Wraps `request` so that a call whose first argument has the same JSON as a pending call's gets that call's promise. */
 export function sharePending<Arguments extends unknown[], T>(
   request: (...args: Arguments) => Promise<T>,

@@ -6,6 +6,7 @@ import { errorData, errorFrom, RequestError, type ErrorData } from './codes';
 import type { ConnectionEvents, ConnectionState } from './connection';
 import { Emitter } from './emitter';
 import type { Link } from './link';
+import { withTotalsIfKnown } from './retry';
 import { PROBE_MS } from './socket/heartbeat';
 import { answerOf } from './socket/requests';
 import { onWake } from './socket/wake';
@@ -80,7 +81,8 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   }
 
   history(query: { room: RoomId } & HistoryQuery): Promise<Page> {
-    return this.core.ask({ history: query });
+    // The leading page may be of an earlier release, which passes a refusal on.
+    return withTotalsIfKnown(query, (history) => this.core.ask({ history }));
   }
 
   ordered(order: Omit<Order, 'id'>, act: Act): Promise<Done> {

@@ -6,6 +6,7 @@ import { RequestError } from '../codes';
 import { Emitter } from '../emitter';
 import { decodePage, SYSTEM_USER } from '../events';
 import type { AddOptions } from '../outbox';
+import { withTotalsIfKnown } from '../retry';
 import type {
   BlockedUsers,
   Act,
@@ -458,7 +459,8 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
 
   private async fetchMissed(): Promise<void> {
     const after = this.sequencer.seq;
-    const response = await this.connection.request('history', { room: this.room, after, limit: PAGE_MAX, totals: true });
+    const query = { room: this.room, after, limit: PAGE_MAX, totals: true };
+    const response = await withTotalsIfKnown(query, (each) => this.connection.request('history', each));
     if ('history' in response) this.receive(response.history.events);
     if (this.sequencer.seq === after) throw new RequestError('unavailable', 'the missed events are not readable yet');
   }

@@ -91,6 +91,16 @@ export const changes: Record<string, Scenario> = {
     assert.deepEqual(users.toSorted(), [user, ...crowd].map(({ id }) => id).toSorted());
   },
 
+  async 'a gap is fetched from a node that does not know totals'(scene) {
+    const room = await scene.room();
+    scene.proxy.fromClient.add({
+      name: 'refused totals like a 0.6.0 node',
+      match: ({ history }) => history?.totals,
+      action: ({ history }, socket) => socket.toClient({ error: { id: history!.id, code: 'bad_request', message: 'injected' } }),
+    });
+    await changeAcrossOutages(scene, await scene.connect(scene.user, [room], { changes: true }), room);
+  },
+
   async 'edits, deletions and reactions for a viewer'(scene) {
     const room = await scene.cluster.room(scene.peer);
     await scene.cluster.setAccess(room, { viewers: 'anyone' });

@@ -136,10 +136,12 @@ internal class Socket(
     suspend fun <T> call(type: String, body: JsonObject, handle: (Result<JsonElement>) -> T): T {
         if (isClosed) throw offline("the connection was lost")
         val id = ++lastId
-        val outcome = CompletableDeferred<Result<T>>()
+        // Null if a 0.6.0 node has refused the field `totals`. It sends single reactions without it.
+        val outcome = CompletableDeferred<Result<T>?>()
         pending[id] = { response ->
             try {
-                outcome.complete(Result.success(handle(response)))
+                val refusesTotals = "totals" in body && (response.exceptionOrNull() as? HubbubException)?.code == "bad_request"
+                outcome.complete(if (refusesTotals) null else Result.success(handle(response)))
             } catch (error: HubbubException) {
                 outcome.complete(Result.failure(error))
             }
@@ -149,7 +151,8 @@ internal class Socket(
         if (withTimeoutOrNull(RESPONSE_TIMEOUT_MS) { outcome.join() } == null) {
             abort(HubbubException("timeout", "no response to the $type request", true))
         }
-        return outcome.await().getOrThrow()
+        val result = outcome.await() ?: return call(type, JsonObject(body - "totals"), handle)
+        return result.getOrThrow()
     }
 
     /** Passes each frame that is not a response to [onFrame], and throws the reason when the connection ends. */
