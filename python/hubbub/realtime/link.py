@@ -9,8 +9,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache
-from functools import partial
+from functools import cache, partial
 from itertools import count
 from typing import Any
 
