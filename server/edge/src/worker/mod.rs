@@ -213,18 +213,16 @@ impl IoWorker {
 
     /// Returns when there is work. During a read window, only the actors' commands count as work, and `events` is empty.
     fn wait(&mut self, events: &mut Events) -> std::io::Result<()> {
-        let timeout = self.sleep_timeout();
         let now = Instant::now();
         if let Some(next_read) = self.next_read.filter(|at| now < *at) {
-            let until = timeout.map_or(next_read, |timeout| next_read.min(now + timeout));
+            let until = self.sleep_timeout().map_or(next_read, |timeout| next_read.min(now + timeout));
             if until == now || self.handle.wakeup.pause(until) || until < next_read {
                 events.clear();
                 return Ok(());
             }
-            self.next_read = None;
-            return self.handle.wakeup.poll(&mut self.poll, events, self.sleep_timeout());
         }
         self.next_read = None;
+        let timeout = self.sleep_timeout();
         self.handle.wakeup.poll(&mut self.poll, events, timeout)
     }
 
