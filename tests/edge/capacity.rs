@@ -28,10 +28,18 @@ fn sockets_leave_room_for_http_and_a_full_node_keeps_delivering() {
     let (mut member, _) = edge.member(user(1), &[room(1)]);
     let _other = edge.member(user(2), &[]);
     assert_refused(&get(&edge, "/v1/ws").1);
-    let (served, refused): (Vec<_>, Vec<_>) = (0..10).map(|_| get(&edge, "/hi")).partition(|(_, head)| head.starts_with("HTTP/1.1 200 "));
-    // The refused upgrade may still have been closing.
-    assert!((5..=6).contains(&served.len()), "{} were served", served.len());
-    refused.iter().for_each(|(_, head)| assert_refused(head));
+    let wait_for_http = |count: usize| {
+        while edge.listener.http_connections() != count {
+            std::thread::yield_now();
+        }
+    };
+    wait_for_http(0);
+    let mut open: Vec<Client> = (0..5).map(|_| Client::open(edge.address)).collect();
+    assert!(get(&edge, "/hi").1.starts_with("HTTP/1.1 200 "));
+    wait_for_http(5);
+    open.push(Client::open(edge.address));
+    wait_for_http(6);
+    assert_refused(&get(&edge, "/hi").1);
     assert_eq!(edge.listener.budget_used(), 1.0);
     edge.broadcast(room(1), vec![message(room(1), 1, "still served")]);
     assert!(matches!(member.event(), ServerEvent::Event(event) if event.seq == 1));

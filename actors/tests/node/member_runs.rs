@@ -36,7 +36,7 @@ fn invite(n: u8) -> RoomCommand {
 /// The worker's commands after the room's creation: runs, single events and the joins of further connections.
 fn worker_log(fixture: &TestNode) -> Vec<String> {
     let entries = fixture.find_all(|command| match command {
-        WorkerCommand::MemberRun { run, .. } => Some(vec![format!("run {}..={}", run.first_seq(), run.last_seq())]),
+        WorkerCommand::MemberRun { run, .. } => Some(vec![format!("run to {}", run.last_seq())]),
         WorkerCommand::Batch { events, .. } => {
             let later = events.iter().flat_map(|frame| frame.events()).filter(|event| event.seq > 1);
             Some(later.map(|event| format!("event {}", event.seq)).collect())
@@ -47,6 +47,14 @@ fn worker_log(fixture: &TestNode) -> Vec<String> {
     entries.into_iter().flatten().collect()
 }
 
+/// Up to three events precede a run singly, depending on how they were committed.
+fn from_first_run(fixture: &TestNode) -> Vec<String> {
+    let mut log = worker_log(fixture);
+    let first = log.iter().position(|entry| entry.starts_with("run")).unwrap_or_else(|| panic!("no run in {log:?}"));
+    assert!(log[..first].iter().filter(|entry| entry.starts_with("event")).count() <= 3, "{log:?}");
+    log.split_off(first)
+}
+
 #[tokio::test(start_paused = true)]
 async fn consecutive_commits_form_one_run_that_a_message_ends_at_once() {
     let fixture = TestNode::new().await;
@@ -55,8 +63,8 @@ async fn consecutive_commits_form_one_run_that_a_message_ends_at_once() {
     commit_all(&fixture, room, (62..=63).map(kick)).await;
     let started = Instant::now();
     fixture.post(user(1), room, 1, "hello").await.unwrap();
-    fixture.wait_for_broadcast(room, 64).await;
-    assert_eq!(worker_log(&fixture), ["run 2..=63", "event 64"]);
+    fixture.wait_for(|command| matches!(command, WorkerCommand::MemberRun { .. }).then_some(())).await;
+    assert_eq!(from_first_run(&fixture), ["run to 63", "event 64"]);
     assert_eq!(started.elapsed(), Duration::ZERO, "paused time advances only when all tasks wait");
 }
 
@@ -64,28 +72,28 @@ async fn consecutive_commits_form_one_run_that_a_message_ends_at_once() {
 async fn newcomer_subscribes_after_the_run() {
     let fixture = TestNode::new().await;
     let room = room_of(&fixture, 100).await;
-    fixture.attach(user(101), 2, Vec::new()).await;
+    fixture.attach(user(115), 2, Vec::new()).await;
     commit_all(&fixture, room, (101..=120).map(invite)).await;
     sleep(Duration::from_millis(1)).await; // With the clock paused, the runtime polls every task first.
     commit_all(&fixture, room, (121..=140).map(invite)).await;
     let head = fixture.wait_for_event(2, |event| if let ServerEvent::Room(state) = event { Some(state.head) } else { None }).await;
-    assert_eq!((head, worker_log(&fixture)), (41, vec!["run 2..=41".to_owned(), "join 2".to_owned()]));
+    assert_eq!((head, from_first_run(&fixture)), (41, vec!["run to 41".to_owned(), "join 2".to_owned()]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn member_who_is_added_again_during_a_run_of_removals_is_subscribed_again() {
     let fixture = TestNode::new().await;
     let room = room_of(&fixture, 150).await;
-    fixture.attach(user(2), 2, Vec::new()).await;
+    fixture.attach(user(15), 2, Vec::new()).await;
     commit_all(&fixture, room, (2..=21).map(kick)).await;
-    commit_all(&fixture, room, [invite(2)].into_iter()).await;
+    commit_all(&fixture, room, [invite(15)].into_iter()).await;
     fixture.wait_for_event(2, |event| matches!(event, ServerEvent::Room(_)).then_some(())).await;
-    assert_eq!(worker_log(&fixture), ["join 2", "run 2..=21", "event 22", "join 2"]);
+    assert_eq!(from_first_run(&fixture), ["run to 21", "event 22", "join 2"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn small_rooms_and_few_changes_get_every_event_at_once() {
-    for (members, changes) in [(99, 20), (150, 7)] {
+    for (members, changes) in [(99, 20), (150, 3)] {
         let fixture = TestNode::new().await;
         let room = room_of(&fixture, members).await;
         let started = Instant::now();

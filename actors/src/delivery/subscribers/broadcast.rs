@@ -77,6 +77,7 @@ impl Subscribers {
                 let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 debug_assert!(fresh.is_sorted_by(|a, b| a.seq < b.seq), "room {room} was broadcast out of order");
                 let members_before = view.members;
+                let previous_at = view.at;
                 fresh.iter().for_each(|event| view.apply(event));
                 if is_contiguous {
                     // A viewer must not receive any event after the one that closes the room, and gets totals where reactions end.
@@ -87,7 +88,7 @@ impl Subscribers {
                     let ends_chunk = |event: &Event, next: &Event| ends_reactions(event, next) || ends_run(event, next);
                     for events in fresh.chunk_by(|event, next| access_after(event).is_none() && !ends_chunk(event, next)) {
                         entry.announce_totals_before(room, events, &mut outgoing);
-                        let is_in_run = allows_runs && entry.hold_members(room, events, &self.buffered, &mut outgoing);
+                        let is_in_run = allows_runs && entry.hold_members(room, events, previous_at, &self.buffered, &mut outgoing);
                         if !is_in_run && (entry.held.is_some() || entry.should_buffer(events)) {
                             entry.buffer_reactions(room, events, &self.buffered, &mut outgoing);
                         } else if !is_in_run {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use schema::{Event, RoomId};
 
 use super::audience::Audience;
+use super::broadcast::add_batches;
 use super::reactions::{BufferTotals, Held};
 use super::{Entry, Outgoing};
 use crate::delivery::member_run::{Change, MemberRun};
@@ -16,7 +17,10 @@ use crate::telemetry::metrics::metrics;
 
 /// Smaller rooms get every event.
 const MEMBERS_MIN: u32 = 100;
-/// A run starts when this many events are committed together, so single changes are never delayed.
+/// A run starts with the last of this many events that are at most `STREAK_PAUSE_MS` apart, so single changes are never delayed.
+const STREAK_MIN: u8 = 4;
+const STREAK_PAUSE_MS: u64 = 100;
+/// A shorter run is sent as ordinary events.
 const EVENTS_MIN: usize = 8;
 const EVENTS_MAX: usize = 4_096;
 /// Viewers get every event of a run, which must fit into an outbox.
@@ -39,6 +43,9 @@ impl MemberBuffer {
     }
 
     pub(super) fn send(&self, room: RoomId, workers: &[(u16, u32)], outgoing: &mut Outgoing) {
+        if self.events.len() < EVENTS_MIN {
+            return add_batches(room, workers, &self.events.iter().collect::<Vec<_>>(), outgoing);
+        }
         metrics().broadcast.increment(self.events.len() as u64);
         let run = Arc::new(MemberRun::new(&self.events));
         for (worker, _) in workers {
@@ -65,15 +72,27 @@ impl Entry {
     }
 
     /// Holds `events`, which must all have the same `Change`, if they start or continue a run. Otherwise it ends the current run, and
-    /// returns false.
-    pub(super) fn hold_members(&mut self, room: RoomId, events: &[&Arc<Event>], totals: &BufferTotals, outgoing: &mut Outgoing) -> bool {
+    /// returns false. `previous_at` is the time of the previous broadcast's last event.
+    pub(super) fn hold_members(
+        &mut self,
+        room: RoomId,
+        events: &[&Arc<Event>],
+        previous_at: u64,
+        totals: &BufferTotals,
+        outgoing: &mut Outgoing,
+    ) -> bool {
         let change = events.first().and_then(|event| Change::of(event));
         if self.held_change().is_some_and(|held| Some(held) != change) {
             self.flush_held(room, outgoing);
         }
-        let Some(change) = change else { return false };
+        let Some(change) = change else {
+            self.member_streak = 0;
+            return false;
+        };
+        let earlier = if events[0].at.saturating_sub(previous_at) <= STREAK_PAUSE_MS { self.member_streak } else { 0 };
+        self.member_streak = earlier.saturating_add(u8::try_from(events.len()).unwrap_or(u8::MAX));
         if self.held_change().is_none() {
-            if events.len() < EVENTS_MIN || self.view.as_ref().is_none_or(|view| view.encrypted_since.is_some()) {
+            if self.member_streak < STREAK_MIN || self.view.as_ref().is_none_or(|view| view.encrypted_since.is_some()) {
                 return false;
             }
             self.flush_held(room, outgoing);

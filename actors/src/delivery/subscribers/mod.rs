@@ -135,6 +135,8 @@ struct Entry {
     is_typing: bool,
     /// Whether the entry is queued in `Subscribers::idle`.
     is_retained: bool,
+    /// Counts the latest `member` events, as long as they follow each other closely.
+    member_streak: u8,
     /// Events that are applied to the view but not sent to local connections yet.
     held: Option<Box<Held>>,
     remote: Option<Box<RemoteEntry>>,
