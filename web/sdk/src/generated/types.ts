@@ -674,6 +674,7 @@ export interface ClientHistory {
   at?: number;
   before?: number;
   limit?: number;
+  /** Return reactions as totals in `reactions`, instead of as events in `marks`. */
   totals?: boolean;
 }
 
@@ -2039,8 +2040,20 @@ export interface MessagePage {
   head: number;
   events: Event[];
   marks: Event[];
-  reactions?: MessageReactions[];
   authors: Author[];
+  /** With `totals`, the reactions of these messages, which `marks` then omits. */
+  reactions?: MessageReactions[];
+}
+
+/** The reactions to the message at `seq`. Spellings that differ only in variation selectors count as one emoji. */
+export interface MessageReactions {
+  seq: number;
+  /** The totals include every `react` event up to this seq, and no later one. */
+  as_of: number;
+  /** Ordered by each emoji's oldest reaction. */
+  totals: ReactionSummary[];
+  /** The number of rarely used emoji that `totals` leaves out. It lists at least 20. */
+  omitted?: number;
 }
 
 /**
@@ -2106,6 +2119,7 @@ export interface Messages {
   room: RoomId;
   before?: number;
   limit?: number;
+  /** Return reactions as totals in `reactions`, instead of as events in `marks`. */
   totals?: boolean;
 }
 
@@ -2258,6 +2272,7 @@ export interface Page {
   ordinal: number;
   events: Event[];
   marks: Event[];
+  /** With `totals`, the reactions of these messages, which `marks` then omits. */
   reactions?: MessageReactions[];
 }
 
@@ -2316,8 +2331,9 @@ export interface Ping {
 export interface Pins {
   events: Event[];
   marks: Event[];
-  reactions?: MessageReactions[];
   cursor?: string;
+  /** With `totals`, the reactions of these messages, which `marks` then omits. */
+  reactions?: MessageReactions[];
 }
 
 /** The response to `ping`. */
@@ -2564,32 +2580,23 @@ export interface React {
   prev?: Cmid;
 }
 
-export interface MessageReactions {
-  seq: number;
-  as_of: number;
-  totals: ReactionSummary[];
-  omitted?: number;
-}
-
+/** One user's reaction. */
 export interface ReactionEntry {
   emoji: string;
   user: UserId;
 }
 
+/** `GET /v1/rooms/{room}/messages/{seq}/reactions`, ordered by emoji and then by user ID. */
 export interface ReactionPage {
   reactions: ReactionEntry[];
   cursor?: string;
-}
-
-export interface RoomReactions {
-  reactions: MessageReactions[];
 }
 
 /** The reactions to a message with one emoji. */
 export interface ReactionSummary {
   emoji: string;
   count: number;
-  /** The first 20 users who reacted. */
+  /** The first 20 users who reacted, or fewer if the response has very many reactions. */
   users: UserId[];
   /** Whether the caller is among those who reacted. */
   own?: boolean;
@@ -2955,6 +2962,11 @@ export interface RoomPreference {
   favourite: boolean;
 }
 
+/** `GET /v1/rooms/{room}/reactions`. Deleted messages, and those that never had a reaction, are omitted. */
+export interface RoomReactions {
+  reactions: MessageReactions[];
+}
+
 /** Whom to encrypt for. Query their keys after this request. */
 export interface RoomRecipients {
   recipients_at: number;
@@ -3037,7 +3049,7 @@ export interface Rooms {
 
 /**
  * Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
- * From level 5, the service `resume` of the nil room renews a resume token.
+ * The nil room has the services `resume` (from level 5), which renews a resume token, and `attention`, which takes a `ReportAttention`.
  */
 export interface Rpc {
   id: number;
@@ -3305,6 +3317,7 @@ export interface ServerHistory {
   ordinal: number;
   events: Event[];
   marks: Event[];
+  /** With `totals`, the reactions of these messages, which `marks` then omits. */
   reactions?: MessageReactions[];
 }
 
@@ -3759,9 +3772,10 @@ export interface ThreadPage {
   /** The root, then this page's replies, oldest first. Deleted messages are omitted. */
   events: Event[];
   marks: Event[];
-  reactions?: MessageReactions[];
   /** Leads to older replies. */
   cursor?: string;
+  /** With `totals`, the reactions of these messages, which `marks` then omits. */
+  reactions?: MessageReactions[];
 }
 
 /** A user's notification level for one thread. */
