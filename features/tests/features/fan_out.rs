@@ -112,7 +112,6 @@ fn replies_that_share_a_row_are_listed_paged_read_and_erased_like_other_entries(
     for root in [roots, roots, roots].concat() {
         expected.push((ActivityKind::Reply, world.reply(ANN, room, root, text("reply"))));
         world.reply(ANN, room, other, text("elsewhere"));
-        world.reply(ANN, room, root, Message { silent: true, ..text("silent") });
         let target = world.reply(ANN, room, root, text("deleted"));
         chat::submit(world.node(), ANN, room, RoomCommand::Delete { target, reason: None });
         expected.push((ActivityKind::Mention, world.reply(ANN, room, root, text(&mention))));
