@@ -5,7 +5,7 @@ set -eu
 service=$1
 backup=${2%/}/$(date -u +%Y-%m-%dT%H%M%SZ)
 
-back_up() { docker compose -f "$(dirname "$0")/compose.yaml" exec -T "$service" hubbub backup "$1"; }
+back_up() (cd "$(dirname "$0")" && docker compose exec -T "$service" hubbub backup "$1")
 
 case $backup in
 s3://*) back_up "$backup" ;;

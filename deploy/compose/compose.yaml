@@ -4,12 +4,12 @@
 #   docker compose --profile scylla up -d                               ScyllaDB (see docs/operate/scylladb.md for its licence)
 #   docker compose --profile cassandra up -d                            Cassandra
 #   docker compose --profile scylla --profile s3 --profile opensearch up -d    a bucket and a shared index (see services.env)
-#   HUBBUB_REDIS_URL=redis://redis:6379 docker compose --profile core --profile redis up -d
+#   docker compose --profile core --profile redis up -d                 Redis, with HUBBUB_REDIS_URL=redis://redis:6379 in .env
 #   docker compose --profile core --profile observability up -d         Prometheus on port 9095, and Grafana on port 3000
 #   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/operate/call-servers.md)
 #
-# Nodes receive every HUBBUB_ setting from the shell or from .env, and see the directory ./config as /config.
-# To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/deploying.md).
+# Keep your profiles (COMPOSE_PROFILES) and every HUBBUB_ setting in .env. Nodes see the directory ./config as /config.
+# To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/compose.md).
 # To create the administrator, open the set-up link that `docker compose logs node` shows, or run
 # `docker compose exec node hubbub user add NAME`. Other users then need an invitation.
 
@@ -23,9 +23,12 @@ x-hubbub: &hubbub
   security_opt: ["no-new-privileges:true"]
   # Covers draining (twice node.drain_ms) and a slow final flush.
   stop_grace_period: 90s
-  # Publish through a TLS proxy (../proxy), and list the proxy in HUBBUB_EDGE_TRUSTED_PROXIES.
-  ports: ["${HUBBUB_PORT:-127.0.0.1:8080}:8080"]
-  env_file: [variables.env]
+  # For a TLS proxy on the host (../proxy). HUBBUB_PORT publishes another address, such as 0.0.0.0:443.
+  ports: ["${HUBBUB_PORT:-127.0.0.1:${HUBBUB_LOOPBACK_PORT:-8080}}:8080"]
+  env_file:
+    # With HUBBUB_PORT, this path does not exist, because clients might then reach the node without a proxy.
+    - {path: "loopback${HUBBUB_PORT:+-unused}.env", required: false}
+    - variables.env
   volumes: ["data:/data", &config "./config:/config:ro"]
   networks:
     default:
@@ -70,7 +73,8 @@ services:
     <<: *node
     profiles: [cassandra]
     environment: *on-cassandra
-    volumes: ["data-on-cassandra:/data", *config]
+    # HUBBUB_VOLUME=data keeps the volume of `node`, after a move from the embedded store.
+    volumes: ["${HUBBUB_VOLUME:-data-on-cassandra}:/data", *config]
     depends_on:
       schema: {condition: service_completed_successfully}
 
@@ -109,7 +113,7 @@ services:
     <<: *node
     profiles: [scylla]
     environment: *on-scylla
-    volumes: ["data-on-scylla:/data", *config]
+    volumes: ["${HUBBUB_VOLUME:-data-on-scylla}:/data", *config]
     depends_on:
       schema-on-scylla: {condition: service_completed_successfully}
 

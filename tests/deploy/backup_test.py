@@ -20,13 +20,10 @@ from units import Unit
 BINARY = str(Path(os.environ["HUBBUB_BIN"]).resolve())
 SYSTEMD = ROOT / "deploy/systemd"
 PORTS = {"HUBBUB_LISTEN_HTTP": "127.0.0.1:0", "HUBBUB_LISTEN_ADMIN": "127.0.0.1:0"}
-# Stands in for `docker compose -f FILE`: it logs each call, and runs the image's commands on this machine.
+# Stands in for `docker compose exec -T SERVICE hubbub`. containers_compose_test.py runs both scripts on a real engine.
 DOCKER = f"""#!/bin/sh
-shift 3
-echo "$*" >> calls
-case $1 in
-exec | run) shift 4; exec {shlex.quote(BINARY)} "$@" ;;
-esac
+shift 5
+cd "$(dirname "$0")" && exec {shlex.quote(BINARY)} "$@"
 """
 
 
@@ -135,42 +132,24 @@ class Systemd(WithServers):
 
 
 class Compose(WithServers):
-    def script(self, name: str, *arguments: str, **variables: str) -> int:
+    def script(self, name: str, *arguments: str) -> int:
         (self.home / "docker").write_text(DOCKER)
         (self.home / "docker").chmod(0o755)
         command = [ROOT / "deploy/compose" / name, *arguments]
-        environment = {"PATH": f"{self.home}:{os.environ['PATH']}", **variables}
+        environment = {"PATH": f"{self.home}:{os.environ['PATH']}"}
         return subprocess.run(command, env=environment, cwd=self.home, stdout=self.log, stderr=self.log, timeout=120).returncode
 
-    def calls(self) -> list[str]:
-        return (self.home / "calls").read_text().splitlines()
-
-    def test_a_private_archive_restores_while_the_node_is_stopped(self) -> None:
-        ledger = {"HUBBUB_PRIVACY_LEDGER": "data/erasures.jsonl"}
-        self.serve(**ledger)
-        for name in ("ada", "grace"):
-            self.hubbub("user", "add", name)
+    def test_an_archive_is_private_and_complete(self) -> None:
+        self.serve()
+        self.hubbub("user", "add", "ada")
         self.assertEqual(self.script("backup.sh", "node", "."), 0)
         [archive] = self.home.glob("*Z.*")
         self.assertEqual((archive.suffix, archive.stat().st_mode & 0o777), (".tar", 0o600))
-        self.hubbub("user", "delete", "grace", "--yes")
-        self.assertEqual(self.script("restore.sh", "node", archive.name, HUBBUB_NODE_DATA_DIR="restored", **ledger), 0)
-        self.assertEqual(self.calls()[1:], ["stop node", "run --rm -T node restore -", "up -d node"])
-        self.serve(HUBBUB_NODE_DATA_DIR="restored", **ledger)
-        users = self.hubbub("user", "list", HUBBUB_NODE_DATA_DIR="restored")
-        self.assertEqual(("ada" in users, "grace" in users), (True, False))
+        self.hubbub("backup", "verify", archive.name)
 
     def test_a_failed_backup_leaves_no_file(self) -> None:
         self.assertNotEqual(self.script("backup.sh", "node", "."), 0)
         self.assertEqual(list(self.home.glob("*Z.*")), [])
-
-    def test_a_missing_archive_does_not_stop_the_node(self) -> None:
-        self.assertNotEqual(self.script("restore.sh", "node", "missing.tar"), 0)
-        self.assertFalse((self.home / "calls").exists())
-
-    def test_a_failed_restore_into_a_database_does_not_start_the_node(self) -> None:
-        self.assertNotEqual(self.script("restore.sh", "node-on-scylla", "s3://backups/monday", "--allow-missing"), 0)
-        self.assertEqual(self.calls()[-1], "run --rm -T node-on-scylla restore s3://backups/monday --to-store --allow-missing")
 
 
 class Helm(WithServers):
@@ -208,10 +187,10 @@ class Helm(WithServers):
         self.assertEqual(term["labelSelector"]["matchLabels"], {"statefulset.kubernetes.io/pod-name": "chat-0"})
 
     def test_no_node_or_backup_runs_during_a_restore(self) -> None:
-        objects = rendered(EVERYTHING | self.BACKUP | self.RESTORE)
+        objects = rendered(EVERYTHING | self.BACKUP | self.RESTORE | {"ingress": {"enabled": True, "host": "chat.example.org"}})
         nodes = one("StatefulSet", objects)["spec"]
         self.assertEqual(nodes["replicas"], 0)
-        self.assertNotIn("CronJob", [each["kind"] for each in objects])
+        self.assertEqual([each for each in objects if each["kind"] in ("CronJob", "Ingress")], [])
         self.assertEqual(one("PersistentVolumeClaim", objects)["spec"], nodes["volumeClaimTemplates"][0]["spec"])
         self.assertIn("--to-store", self.pod(EVERYTHING | self.RESTORE, "Job", "chat-restore")["containers"][0]["args"])
 

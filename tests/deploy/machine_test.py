@@ -19,7 +19,8 @@ STOP_TIMEOUT_S = 90
 
 def interpolated(text):
     """With the defaults of all variables, as where none is set."""
-    return re.sub(r"\$\{\w+:?-([^}]*)\}", r"\1", text)
+    inner = re.sub(r"\$\{\w+(?::?-([^$}]*)|:\+[^}]*)\}", r"\1", text)
+    return text if inner == text else interpolated(inner)
 
 
 class Service(unittest.TestCase):

@@ -14,7 +14,7 @@ const NODES = ['node', 'node-on-cassandra', 'schema', 'node-on-scylla', 'schema-
 function runCompose(args: string[], dotenv: string[], shell: Record<string, string>): string {
   const cwd = mkdtempSync(join(tmpdir(), 'hubbub-compose-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  for (const name of ['compose.yaml', 'variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
+  for (const name of ['compose.yaml', 'variables.env', 'loopback.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
   if (dotenv.length > 0) writeFileSync(join(cwd, '.env'), dotenv.join('\n'));
   const [compose, env] = [condaProgram('docker-compose=5.5', 'docker-compose'), { PATH: process.env.PATH, HOME: cwd, ...shell }];
   return execFileSync(compose, args, { cwd, env, encoding: 'utf8' });
@@ -66,6 +66,13 @@ test('every key that the server prints can be set', () => {
   }
   const [env = {}] = environments([], shell);
   expect(Object.keys(shell).filter((name) => env[name] !== 'set')).toEqual(['HUBBUB_LISTEN_ADMIN']);
+});
+
+test('a node trusts private addresses as proxies only while it is published on loopback', () => {
+  const trusted = (dotenv: string[]) => environments(dotenv, {})[0]?.HUBBUB_EDGE_TRUSTED_PROXIES;
+  expect(trusted(['HUBBUB_LOOPBACK_PORT=81'])).toContain('172.16.0.0/12');
+  expect(trusted(['HUBBUB_PORT=0.0.0.0:443'])).toBeUndefined();
+  expect(trusted(['HUBBUB_EDGE_TRUSTED_PROXIES=192.0.2.1'])).toBe('192.0.2.1');
 });
 
 test('an unset variable overrides neither the image nor hubbub.toml, and one for Compose stays out', () => {
