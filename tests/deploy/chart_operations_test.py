@@ -2,12 +2,14 @@
 
 import json
 import pathlib
+import re
 import shutil
 import tempfile
 import unittest
 
 import helm_python
 import kubernetes_validate
+import yaml
 from chart_settings_test import CLUSTER, pod
 from chart_test import CHART, KUBERNETES, one, rendered
 from settings import complaints
@@ -26,14 +28,19 @@ def kinds(values: dict) -> set[str]:
     return {each["kind"] for each in rendered(values)}
 
 
-def upgrade(before: dict, after: dict) -> None:
-    """Renders `after` with a copy of the chart whose `lookup` finds the StatefulSet of `before`."""
-    installed = json.dumps(json.dumps(one("StatefulSet", rendered(before))))
+def upgrade(installed: dict, values: dict, *, has_job_succeeded: bool = False) -> dict:
+    """Returns the next StatefulSet, from a copy of the chart whose `lookup` finds the installed one and its job."""
+    found = {"StatefulSet": installed, "Job": {"status": {"succeeded": int(has_job_succeeded)}}}
+
+    def lookup(call: re.Match[str]) -> str:
+        return f"fromJson {json.dumps(json.dumps(found[call[1]]))}"
+
     with tempfile.TemporaryDirectory() as folder:
         nodes = pathlib.Path(shutil.copytree(CHART, folder, dirs_exist_ok=True), "templates/nodes.yaml")
-        nodes.write_text(nodes.read_text().replace('lookup "apps/v1" "StatefulSet" .Release.Namespace $name', f"fromJson {installed}"))
+        nodes.write_text(re.sub(r'lookup "\S+" "(\w+)" \S+ (\$name|\.|\(.*?\))', lookup, nodes.read_text()))
         with helm_python.Chart.load(folder) as chart:
-            chart.render(after, name="chat", namespace="talk")
+            files = chart.render(values, name="chat", namespace="talk")
+    return yaml.safe_load(files["hubbub/templates/nodes.yaml"])
 
 
 class Scaling(unittest.TestCase):
@@ -93,13 +100,17 @@ class Maintenance(unittest.TestCase):
             source = {"persistentVolumeClaim": {"claimName": claim}} if claim else {"emptyDir": {}}
             self.assertIn({"name": "data", **source}, pod(values, "Job")["spec"]["volumes"])
 
-    def test_the_store_changes_only_in_maintenance(self) -> None:
-        for before, after in (({}, CLUSTER), (CLUSTER, {})):
-            upgrade(before, before)
-            self.assertRaisesRegex(helm_python.HelmError, "would hide it", upgrade, before, after)
-            stopped = after | {"maintenance": {"enabled": True}}
-            upgrade(before, stopped)
-            upgrade(stopped, after)
+    def test_the_store_changes_only_after_a_job_has_moved_the_data(self) -> None:
+        for before, after, command in (({}, CLUSTER, ["store", "copy", "--to", "cql"]), (CLUSTER, {}, ["store", "forget"])):
+            serving = upgrade(one("StatefulSet", rendered(before)), before)
+            stopped = upgrade(serving, after | {"maintenance": {"enabled": True}})
+            moving = upgrade(stopped, after | {"maintenance": {"enabled": True, "args": command}})
+            for installed in (serving, stopped, moving):
+                self.assertRaisesRegex(helm_python.HelmError, "would hide it", upgrade, installed, after)
+                upgrade(installed, before)
+            moved = upgrade(moving, after | {"maintenance": {"enabled": True}}, has_job_succeeded=True)
+            upgrade(moved, after)
+            self.assertRaisesRegex(helm_python.HelmError, "would hide it", upgrade, moved, before)
 
     def test_a_copy_reads_the_first_claim(self) -> None:
         values = CLUSTER | {"maintenance": {"enabled": True, "args": ["store", "copy", "--to", "cql"]}}

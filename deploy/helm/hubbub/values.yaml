@@ -88,6 +88,7 @@ ingress:
   annotations: {}
 
 persistence:
+  # Applies only when installing. To expand a volume, see docs/operate/kubernetes.md.
   size: 10Gi
   storageClass: ""
 

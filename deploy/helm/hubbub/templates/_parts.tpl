@@ -26,6 +26,11 @@ keeps these apart from the helpers of a parent that is also called hubbub.
 {{ if or (.Values.restore).from (.Values.maintenance).enabled }}true{{ end }}
 {{- end }}
 
+{{/* A job cannot be changed, so each revision replaces it. */}}
+{{- define "hubbub.chart.maintenanceJob" -}}
+{{ include "hubbub.chart.name" . | trunc 44 | trimSuffix "-" }}-maintenance-{{ .Release.Revision }}
+{{- end }}
+
 {{/* Not empty if nodes read their replica count. The value is absent after an upgrade with --reuse-values. */}}
 {{- define "hubbub.chart.readsScale" -}}
 {{ if and (eq .Values.store.backend "cql") (ne (toString .Values.retireOnScaleIn) "false") }}true{{ end }}

@@ -56,3 +56,9 @@ storageClassName: {{ . }}
 {{- end }}
 resources: {requests: {storage: {{ .Values.persistence.size }}}}
 {{- end }}
+
+{{/* The size in the installed claim template, which Kubernetes does not let an upgrade change. Empty for a new installation. */}}
+{{- define "hubbub.chart.installedSize" -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "hubbub.chart.name" .) }}
+{{- range dig "spec" "volumeClaimTemplates" list $installed }}{{ .spec.resources.requests.storage }}{{ end }}
+{{- end }}

@@ -1,4 +1,5 @@
-{{- if (.Values.ingress).enabled }}
+{{- /* During a restore, the host may still belong to the release that this one will replace. */}}
+{{- if and (.Values.ingress).enabled (not (.Values.restore).from) }}
 {{- $name := include "hubbub.chart.name" . }}
 {{- $host := required "ingress.host is required when the ingress is enabled" .Values.ingress.host | quote }}
 apiVersion: networking.k8s.io/v1

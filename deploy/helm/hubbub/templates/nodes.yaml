@@ -1,13 +1,23 @@
 {{- $name := include "hubbub.chart.name" . }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $isMaintenance := (.Values.maintenance).enabled }}
+{{- /* The backend that has the data. In maintenance, it changes only once a job has moved the data or given it up. */}}
+{{- $holder := .Values.store.backend }}
+{{- range dig "spec" "template" "spec" "containers" list $installed }}
+  {{- range .env }}{{ if eq .name "HUBBUB_STORE_BACKEND" }}{{ $holder = toString .value }}{{ end }}{{ end }}
+{{- end }}
+{{- $configured := $holder }}
+{{- $holder = dig "metadata" "annotations" "hubbub/data-in" $holder $installed }}
+{{- with dig "metadata" "annotations" "hubbub/moved-by" "" $installed }}
+  {{- if dig "status" "succeeded" 0 (lookup "batch/v1" "Job" $.Release.Namespace .) }}{{ $holder = $configured }}{{ end }}
+{{- end }}
 {{- /* A node refuses a store that lacks its data, but new pods have no data to compare, and would serve an empty installation. */}}
-{{- if not (.Values.maintenance).enabled }}
-  {{- range dig "spec" "template" "spec" "containers" list $installed }}
-    {{- range .env }}
-      {{- if and (eq .name "HUBBUB_STORE_BACKEND") (ne (toString .value) $.Values.store.backend) }}
-        {{- fail (printf "the data is in the %s store, so store.backend=%s would hide it; restore the previous value, or move the data with maintenance.enabled=true, as docs/operate/kubernetes.md describes" .value $.Values.store.backend) }}
-      {{- end }}
-    {{- end }}
+{{- if and (not $isMaintenance) (ne $holder .Values.store.backend) }}
+  {{- fail (printf "the data is in the %s store, so store.backend=%s would hide it; restore the previous value, or move the data with `store copy` in maintenance, as docs/operate/kubernetes.md describes" $holder .Values.store.backend) }}
+{{- end }}
+{{- if and .Release.IsUpgrade (dig "metadata" "annotations" "hubbub/restored-by" "" $installed) }}
+  {{- if not (dig "status" "succeeded" 0 (lookup "batch/v1" "Job" .Release.Namespace (print $name "-restore"))) }}
+    {{- fail (printf "the job %s-restore has not succeeded, so the nodes would start without the data; wait for it, or uninstall this release and restore again" $name) }}
   {{- end }}
 {{- end }}
 {{- /* The autoscaler's count, or the one before maintenance. Dropping the field from a release would reset it to 1. */}}
@@ -25,7 +35,14 @@ metadata:
   name: {{ $name }}
   labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
   {{- if include "hubbub.chart.isOffline" . }}
-  annotations: {hubbub/replicas: "{{ $autoscaled | default .Values.replicaCount }}"}
+  annotations:
+    hubbub/replicas: "{{ $autoscaled | default .Values.replicaCount }}"
+    hubbub/data-in: {{ $holder }}
+    {{- if (.Values.restore).from }}
+    hubbub/restored-by: {{ $name }}-restore
+    {{- else if regexMatch "(^| )(store (copy|forget)|restore)( |$)" (join " " .Values.maintenance.args) }}
+    hubbub/moved-by: {{ include "hubbub.chart.maintenanceJob" . }}
+    {{- end }}
   {{- end }}
 spec:
   serviceName: {{ $name }}-nodes
@@ -104,4 +121,6 @@ spec:
       volumes: {{- include "hubbub.chart.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec: {{- include "hubbub.chart.claim" . | nindent 8 }}
+      {{- $claim := include "hubbub.chart.claim" . | fromYaml }}
+      {{- with include "hubbub.chart.installedSize" . }}{{ $_ := set $claim.resources.requests "storage" . }}{{ end }}
+      spec: {{- toYaml $claim | nindent 8 }}

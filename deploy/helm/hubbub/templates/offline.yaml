@@ -22,14 +22,12 @@ spec: {{- include "hubbub.chart.claim" . | nindent 2 }}
 {{- if or (not $maintenance.enabled) (dig "status" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
   {{- fail "maintenance.args needs stopped pods; first upgrade with only maintenance.enabled=true, and wait until they are gone" }}
 {{- end }}
-{{- /* A job cannot be changed, so each revision replaces it. */}}
-{{- $jobName := printf "%s-maintenance-%d" ($name | trunc 44 | trimSuffix "-") .Release.Revision }}
 {{- /* `store copy` reads the embedded store. */}}
 {{- $claim := $maintenance.claim | default (ternary "" $firstClaim (and $isShared (not (has "copy" $maintenance.args)))) }}
 {{- if and (has "forget" $maintenance.args) (not $claim) }}
   {{- fail (printf "`store forget` changes one node's volume; set maintenance.claim, such as %s" $firstClaim) }}
 {{- end }}
-{{- $job = dict "role" "maintenance" "name" $jobName "args" $maintenance.args "claim" $claim }}
+{{- $job = dict "role" "maintenance" "name" (include "hubbub.chart.maintenanceJob" .) "args" $maintenance.args "claim" $claim }}
 {{- end }}
 {{- if $job }}
 ---
