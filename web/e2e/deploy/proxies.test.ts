@@ -2,6 +2,7 @@
 
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
+import { connect } from 'node:http2';
 import { request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Browser } from 'playwright-core';
@@ -38,6 +39,18 @@ describe.each<Kind>(['nginx', 'HAProxy'])('%s', (kind) => {
       expect((await a.context.cookies()).map(({ name }) => name)).toEqual(['__Host-hubbub_refresh']);
       await Promise.all([a.close(), b.close()]);
     } finally {
+      await proxy.stop();
+    }
+  });
+
+  test('clients can use HTTP/2', async () => {
+    const proxy = await Proxy.start(kind, node);
+    const session = connect(proxy.url, { rejectUnauthorized: false });
+    try {
+      const [headers] = await once(session.request({ ':path': '/v1/server' }), 'response');
+      expect([session.alpnProtocol, headers[':status']]).toEqual(['h2', 200]);
+    } finally {
+      session.destroy();
       await proxy.stop();
     }
   });
