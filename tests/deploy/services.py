@@ -1,13 +1,13 @@
 """What the production guide takes as given: a database that requires passwords, and S3 over TLS."""
 
 import json
-import os
 import shutil
 import socket
 import struct
 import subprocess
 from pathlib import Path
 
+from containers.tools import conda_package
 from machines import ROOT, Machine, eventually
 
 HOSTS = """127.0.0.1 localhost
@@ -32,13 +32,7 @@ ERROR, STARTUP, QUERY, AUTH_RESPONSE = 0, 1, 7, 15
 
 
 def find_weed() -> str:
-    """Installs SeaweedFS where web/e2e/services/conda.ts does, unless it is in PATH."""
-    prefix = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "hubbub/seaweedfs-4.18")
-    weed = shutil.which("weed") or str(prefix / "bin/weed")
-    if not Path(weed).exists():
-        create = ["create", "--yes", "--quiet", "--prefix", str(prefix), "--override-channels", "--channel", "conda-forge"]
-        subprocess.run([shutil.which("micromamba") or "conda", *create, "seaweedfs=4.18"], check=True)
-    return weed
+    return shutil.which("weed") or str(conda_package("seaweedfs=4.18") / "bin/weed")
 
 
 class Services:
