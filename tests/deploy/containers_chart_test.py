@@ -20,7 +20,7 @@ from containers.manual import Shell, manual
 from machines import ROOT, eventually
 
 UPGRADE = "helm upgrade chat deploy/helm/hubbub --reuse-values"
-REQUESTS = {"requests": {"cpu": "50m", "memory": "128Mi"}}
+REQUESTS = {"requests": {"cpu": "100m", "memory": "128Mi"}}
 # Helm waits for 5 minutes by default, which a busy machine can exceed.
 PATIENT = {"--wait": "--wait --timeout=15m"}
 
@@ -47,7 +47,7 @@ class Chart(launch.WithLogs):
         self.write("values.yaml", self.values)
 
     def logs(self) -> str:
-        logs = "kubectl get pods,pvc; for pod in $(kubectl get pods -o name); do kubectl logs --prefix --tail=25 $pod || true; done"
+        logs = "kubectl get pods,pvc; for pod in $(kubectl get pods -o name); do kubectl logs --prefix --tail=10 $pod || true; done"
         return self.shell.attempt(logs).stdout
 
     def write(self, name: str, values: object) -> None:
@@ -128,7 +128,7 @@ class Chart(launch.WithLogs):
         backup = self.back_up()
         chat.change_after_backup()
         self.shell.run(manual("kubernetes", "helm get values"))
-        self.expect_refused(f"{backup}-mistyped", "not a complete backup")
+        self.expect_refused(f"{backup}-mistyped", "cannot read a complete backup")
         chat.expect_whole()
 
         before = list(chat.texts)

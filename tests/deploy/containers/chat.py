@@ -38,7 +38,7 @@ class Chat:
 
     def post(self, text: str, **fields: object) -> None:
         """Posts to every room, and adds the fields in the first. Retries use the same key."""
-        headers = self.sign_in() | {"Content-Type": "application/json"}
+        headers = eventually(self.sign_in) | {"Content-Type": "application/json"}
         keys = {room: str(uuid.uuid4()) for room in self.rooms}
 
         def send() -> None:

@@ -48,8 +48,13 @@ def database() -> str:
     metadata = {"name": "cassandra", "namespace": NAMESPACE}
     kubernetes.apply({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"cassandra.yaml": settings}})
     options = "-Dcassandra.config=file:///settings/cassandra.yaml -Dcassandra.superuser_setup_delay_ms=0"
+    options += " -Dcassandra.auth_bcrypt_gensalt_log2_rounds=4"
     variables = {"MAX_HEAP_SIZE": "2G", "HEAP_NEWSIZE": "256M", "JVM_EXTRA_OPTS": options}
-    container: dict[str, object] = {"volumeMounts": [{"name": "settings", "mountPath": "/settings"}]}
+    # Without a request, the nodes would get all of a busy machine's CPU time.
+    container: dict[str, object] = {
+        "resources": {"requests": {"cpu": "500m"}},
+        "volumeMounts": [{"name": "settings", "mountPath": "/settings"}],
+    }
     return start("cassandra", 9042, container, variables, [{"name": "settings", "configMap": {"name": "cassandra"}}])
 
 
