@@ -73,7 +73,7 @@ fn output_held_for_a_closed_connection_does_not_reach_its_successor() {
 
 #[test]
 fn a_client_that_stops_reading_gets_whole_frames_in_order_and_then_behind() {
-    let edge = TestEdge::at_full_load(Limits::default());
+    let edge = TestEdge::at_full_load(Limits { slow_ms: 600_000, ..Limits::default() });
     let (mut client, connection) = edge.member(user(1), &[room(1)]);
     let text = "x".repeat(3_000);
     for seq in 1..=6_000 {

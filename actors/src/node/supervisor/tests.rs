@@ -163,7 +163,8 @@ async fn events_submitted_directly_to_a_later_activation_are_not_journaled() {
     assert!(node.services.env.ring.update(table));
     // The slot runs first and starts its next activation. The room handles the request before it learns of that.
     node.services.env.router.slot(slot).cast(SlotMessage::PlacementChanged { previous_owner: node.services.env.ring.node() }).unwrap();
-    let lost = submit(&node, header(room, 1), post("of an activation that has ended"));
+    let handle = node.services.rooms.directory.active(room).unwrap();
+    let lost = handle.try_turn().map(|_busy| submit(&node, header(room, 1), post("of an activation that has ended"))).unwrap();
     assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
     assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
 }
