@@ -27,11 +27,21 @@ const ROLE_CHANGES_MAX: usize = 100;
 const CONCURRENT_CHECKS: usize = 16;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Shares reads between the members of a room. Keys contain the room's head, so entries never go stale.
+/// Shares reads between the members of a room. An entry is used only at the head at which it was read, so none goes stale.
 pub(super) struct MentionCache {
     latest: Cache<(RoomId, u64), (u64, Vec<ExpiredRange>)>,
     /// By room, head and message.
     current: Cache<(RoomId, u64, u64), Option<Mentions>>,
+    /// Spares a member who reconnects the index reads of the rooms that have not changed.
+    unread: Cache<(RoomId, UserId), Arc<UnreadMentions>>,
+}
+
+/// The result of a lookup, with everything that it depends on.
+struct UnreadMentions {
+    /// The room's head, the member's read seq, and the seq of their role.
+    as_of: [u64; 3],
+    from_session: Vec<u64>,
+    found: Vec<u64>,
 }
 
 impl Default for MentionCache {
@@ -40,6 +50,9 @@ impl Default for MentionCache {
             latest: Cache::new(Bounds::SMALL, |_, (_, expired): &(u64, Vec<ExpiredRange>)| size_of_val(&expired[..])),
             current: Cache::new(Bounds::SMALL, |_, found: &Option<Mentions>| {
                 found.as_ref().map_or(0, |found| size_of_val(&found.users[..]))
+            }),
+            unread: Cache::new(Bounds::SMALL, |_, entry: &Arc<UnreadMentions>| {
+                size_of::<UnreadMentions>() + size_of_val(&entry.from_session[..]) + size_of_val(&entry.found[..])
             }),
         }
     }
@@ -76,6 +89,11 @@ impl Reader {
         if read >= head || (session_room.mentions.is_empty() && latest <= read) {
             return Ok(Vec::new());
         }
+        let as_of = [head, read, session_room.since];
+        let cached = self.mentions.unread.get(&(room, user));
+        if let Some(cached) = cached.filter(|cached| cached.as_of == as_of && cached.from_session == session_room.mentions) {
+            return Ok(cached.found.clone());
+        }
         let tail = self.outline_through(room, head).await?;
         let joined = self.member_since(room, session_room.since, read, &tail).await?;
         let applies = |mentions: &Mentions| mentions.includes(user, joined);
@@ -97,6 +115,8 @@ impl Reader {
             }
         }
         found.truncate(REPORTED_MAX);
+        let entry = UnreadMentions { as_of, from_session: session_room.mentions.clone(), found: found.clone() };
+        self.mentions.unread.insert((room, user), Arc::new(entry));
         Ok(found)
     }
 

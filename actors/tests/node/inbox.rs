@@ -385,6 +385,11 @@ async fn unchanged_rooms_with_one_unread_mention_each_are_not_read_again() {
     assert_eq!(previews(&node, user(2)).await, first);
     let reads = counting.total_reads() - before;
     assert!(reads < 10, "{reads} reads; only loading the user's session may cost any");
+
+    let rooms = node.rooms(user(2)).await.unwrap();
+    assert!(rooms.iter().all(|state| state.mentions == [2]));
+    let reads = counting.total_reads() - before;
+    assert!(reads < 20, "{reads} reads; the room list must not look up the mentions again either");
 }
 
 #[tokio::test]

@@ -26,6 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const QUIET: Duration = Duration::from_millis(8);
 /// Longer than the interval at which the node looks for jobs.
 const QUIET_AFTER_JOBS: Duration = Duration::from_millis(1500);
+const IDLE_CPU_MAX: Duration = Duration::from_millis(40);
 
 pub struct Installation {
     node: Process,
@@ -156,14 +157,14 @@ impl Installation {
         Snapshot::of_processes(&[self.node.pid()], self.node.cpu_us()?)
     }
 
-    /// Waits until the node uses less than a tenth of a core for `quiet`.
+    /// Waits until the node uses less than a tenth of a core, and less than `IDLE_CPU_MAX`, during `quiet`.
     async fn settle(&self, quiet: Duration) -> Result<Snapshot> {
         let started = Instant::now();
         let mut before = self.usage()?;
         loop {
             tokio::time::sleep(quiet).await;
             let now = self.usage()?;
-            if Duration::from_micros(now.since(&before).cpu_us) < quiet / 10 {
+            if Duration::from_micros(now.since(&before).cpu_us) < IDLE_CPU_MAX.min(quiet / 10) {
                 return Ok(now);
             }
             ensure!(started.elapsed() < TIMEOUT, "the node was still busy after {} s", TIMEOUT.as_secs());
