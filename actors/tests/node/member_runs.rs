@@ -5,7 +5,7 @@ use std::time::Duration;
 use actors::worker_queue::WorkerCommand;
 use futures_util::future::join_all;
 use schema::client::RoomCommand;
-use schema::{RoomId, ServerEvent};
+use schema::{RoomId, ServerEvent, UserId};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{TestNode, header, user};
@@ -102,4 +102,19 @@ async fn small_rooms_and_few_changes_get_every_event_at_once() {
         assert_eq!(worker_log(&fixture), (2..changes + 2).map(|seq| format!("event {seq}")).collect::<Vec<_>>());
         assert_eq!(started.elapsed(), Duration::ZERO);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn removals_from_a_deleted_room_form_one_run_however_slowly_they_come() {
+    let fixture = TestNode::new().await;
+    let room = room_of(&fixture, 100).await;
+    commit_all(&fixture, room, [RoomCommand::DeleteRoom].into_iter()).await;
+    for n in 1..=100 {
+        fixture.execute(UserId::SYSTEM, header(room, 2), kick(n)).await.unwrap();
+        if n % 25 == 1 {
+            sleep(Duration::from_secs(1)).await; // With the clock paused, the runtime polls every task first.
+        }
+    }
+    fixture.wait_for(|command| matches!(command, WorkerCommand::MemberRun { .. }).then_some(())).await;
+    assert_eq!(worker_log(&fixture), ["event 2", "run to 102"]);
 }

@@ -13,8 +13,8 @@ use crate::history::{Reader, View, room_state};
 
 /// How long a join waits for the local broadcast head to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a new member's join waits for a bulk membership change to pause.
-const MEMBER_RUN_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a new member's join waits for the run of `member` events that added them to be sent.
+const MEMBER_RUN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What a connection receives before the room's events.
 enum InitialFrames<'a> {
@@ -107,9 +107,10 @@ impl Subscribers {
                 Box::pin(replay.read(reader, &pending)).await?;
             }
             if matches!(frames, InitialFrames::State(_)) {
-                // Joining would cut the run short, and the connection would get the rest of it. After the timeout it does.
+                // If each newcomer ended the run, every member would get every event.
+                let may_join = || pending.with(|entry| entry.held_change().is_none() || entry.head_before_run(since).is_some());
                 let started = Instant::now();
-                drop(pending.wait_until(reader, run_deadline, || pending.with(|entry| entry.held_change().is_none())).await);
+                drop(pending.wait_until(reader, run_deadline, may_join).await);
                 deadline += started.elapsed();
             }
             if is_owner_unchanged()
@@ -237,10 +238,15 @@ impl PendingJoin<'_> {
     fn join(&self, user: UserId, connection: ConnectionId, removals: Counter, frames: &InitialFrames<'_>) -> Option<View> {
         let room = self.room;
         self.with(|entry| {
-            let view = entry.view.as_ref().filter(|_| entry.removals == removals)?.clone();
+            let mut view = entry.view.as_ref().filter(|_| entry.removals == removals)?.clone();
+            let head_before_run = if let InitialFrames::State(state) = frames { entry.head_before_run(state.since) } else { None };
+            match head_before_run {
+                Some(head) => view.head = head,
+                None => self.subscribers.flush_held(room, entry),
+            }
             let members = if entry.workers.is_empty() { UserFilter::default() } else { entry.members };
             entry.members = members.with(user);
-            self.add(entry, connection, WorkerCommand::Join { connection, user, room });
+            self.add_before_held(entry, connection, WorkerCommand::Join { connection, user, room });
             self.subscribers.unmute(room, entry);
             // Queued under the lock, so that they precede the next broadcast.
             match frames {
@@ -258,6 +264,11 @@ impl PendingJoin<'_> {
     /// and before the next broadcast.
     pub(super) fn add(&self, entry: &mut Entry, connection: ConnectionId, command: WorkerCommand) {
         self.subscribers.flush_held(self.room, entry);
+        self.add_before_held(entry, connection, command);
+    }
+
+    /// Like `add`, but the connection also gets the held events.
+    fn add_before_held(&self, entry: &mut Entry, connection: ConnectionId, command: WorkerCommand) {
         match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.worker) {
             Some((_, count)) => *count += 1,
             None => entry.workers.push((connection.worker, 1)),

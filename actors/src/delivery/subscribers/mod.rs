@@ -137,6 +137,8 @@ struct Entry {
     is_retained: bool,
     /// Counts the latest `member` events, as long as they follow each other closely.
     member_streak: u8,
+    /// Set in a large room whose deletion was broadcast. The removal of all its members follows.
+    is_deleted: bool,
     /// Events that are applied to the view but not sent to local connections yet.
     held: Option<Box<Held>>,
     remote: Option<Box<RemoteEntry>>,
