@@ -75,8 +75,11 @@ fn listing_rooms_for_a_search_looks_up_no_mentions() {
     let room = chat::group(node, AUTHOR, vec![reader]);
     chat::post(node, AUTHOR, room, &format!("<@{reader}>"));
     cluster.project();
-    assert_eq!(node.runtime.block_on(node.node.rooms(reader)).unwrap().len(), 1);
-    assert!(counting.take().reads.contains(&Table::Mentions));
+    // Loading the session reads mentions too.
+    node.runtime.block_on(node.node.listed_rooms(reader)).unwrap();
+    counting.take();
     assert_eq!(node.runtime.block_on(node.node.listed_rooms(reader)).unwrap().len(), 1);
     assert!(!counting.take().reads.contains(&Table::Mentions));
+    assert_eq!(node.runtime.block_on(node.node.rooms(reader)).unwrap().len(), 1);
+    assert!(counting.take().reads.contains(&Table::Mentions));
 }
