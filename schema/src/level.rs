@@ -57,6 +57,7 @@ pub const NEW_STORED_KINDS: &[&str] = &[
     "record location_backfill",
     "record restored_accounts",
     "type LocationBackfill",
+    "type ReplyRunRow",
     "event edit_silent",
     "event member_previous",
     "record inbox_row_event",
