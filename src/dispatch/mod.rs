@@ -1,11 +1,12 @@
 //! Dispatches events from the I/O workers: authenticates connections and routes each request to the component that handles it.
 //!
-//! Dispatch runs on an I/O worker thread or in a runtime task, in both cases under the lock on that worker's pending events. It must not
+//! Dispatch runs on an I/O worker thread or in a runtime task, one batch of a worker's events at a time. It must not
 //! block; slow work is spawned. Every request with an ID gets exactly one response.
 
 mod attention;
 mod backlog;
 mod hellos;
+mod pending;
 mod renew;
 mod resume;
 mod viewers;
@@ -26,7 +27,6 @@ use hubbub_config::limits::Limits;
 use hubbub_edge::{Users, WorkerEvent, WorkerEventSink};
 use hubbub_http::{Demand, Services, WorkLimits};
 use hubbub_telemetry::logs::LogContext;
-use parking_lot::Mutex;
 use schema::client::{Hello, History, Rpc, StateHash};
 use schema::error::{ErrorEvent, RequestError};
 use schema::peer::RoomRpc;
@@ -37,6 +37,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 use self::hellos::{HelloQueue, Missed, Place};
+use self::pending::PendingEvents;
 
 /// Maximum concurrent reads of history pages and state hashes.
 const READS_MAX: usize = 256;
@@ -47,18 +48,6 @@ const READ_RETRY_MS: u32 = 1_000;
 /// Per user. Keystrokes and ICE candidates are far more frequent than posts.
 const RPCS_PER_MINUTE: u32 = 3_000;
 const RPC_BURST: u32 = 200;
-/// Several requests are dispatched from inside the runtime, where they share each wake-up of another thread. A single one is dispatched on
-/// the I/O worker. So is a backlog of this size, so that admission control sees it even when the runtime is overloaded.
-const BACKLOG_MAX: usize = 4_096;
-
-/// The events of one I/O worker that are not dispatched yet.
-#[derive(Default)]
-struct PendingEvents {
-    /// Invariant: if it is not empty, a task is scheduled.
-    queue: Mutex<VecDeque<WorkerEvent>>,
-    /// Locked for a whole dispatch, which keeps the order. Empty otherwise.
-    batch: Mutex<VecDeque<WorkerEvent>>,
-}
 
 struct Dispatcher {
     node: Node,
@@ -126,36 +115,7 @@ pub(crate) fn event_sink(
     (sink, hellos)
 }
 
-/// Signals are normally handled from memory, without an actor or a task.
-fn needs_runtime(event: &WorkerEvent) -> bool {
-    use ClientEvent::{Delivered, Read, Show, Typing};
-    !matches!(event, WorkerEvent::Event { event: Typing(_) | Delivered(_) | Read(_) | Show(_), .. })
-}
-
 impl Dispatcher {
-    fn enqueue(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
-        let Some(worker) = events.front().map(|event| usize::from(event.worker())) else { return };
-        let mut queue = self.pending[worker].queue.lock();
-        let is_scheduled = !queue.is_empty();
-        queue.append(events);
-        let is_backlog = queue.len() >= BACKLOG_MAX;
-        let is_small = !is_scheduled && queue.iter().filter(|event| needs_runtime(event)).nth(1).is_none();
-        drop(queue);
-        let batch = &self.pending[worker].batch;
-        let turn = if is_backlog { Some(batch.lock()) } else { is_small.then(|| batch.try_lock()).flatten() };
-        if let Some(mut batch) = turn {
-            self.dispatch_pending(worker, &mut batch);
-        } else if !is_scheduled {
-            let this = self.clone();
-            self.runtime.spawn(async move { this.dispatch_pending(worker, &mut this.pending[worker].batch.lock()) });
-        }
-    }
-
-    fn dispatch_pending(self: &Arc<Self>, worker: usize, batch: &mut VecDeque<WorkerEvent>) {
-        std::mem::swap(&mut *self.pending[worker].queue.lock(), batch);
-        self.dispatch_batch(batch);
-    }
-
     /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.
     fn dispatch_batch(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
         let mut submissions = Vec::new();

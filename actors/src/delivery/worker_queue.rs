@@ -262,6 +262,7 @@ struct Inbox {
     queue: Mutex<Queue>,
     bytes_max: usize,
     delay_ms: AtomicU32,
+    input_delay_ms: AtomicU32,
 }
 
 #[derive(Default)]
@@ -276,7 +277,7 @@ struct Queue {
 impl WorkerQueue {
     /// `wake` is called when the queue becomes non-empty, so at most once per iteration of the worker's event loop.
     pub fn new(worker: u16, bytes_max: usize, wake: impl Fn() + Send + Sync + 'static) -> Self {
-        let inbox = Inbox { queue: Mutex::default(), bytes_max, delay_ms: AtomicU32::new(0) };
+        let inbox = Inbox { queue: Mutex::default(), bytes_max, delay_ms: AtomicU32::new(0), input_delay_ms: AtomicU32::new(0) };
         Self { worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
     }
 
@@ -341,8 +342,14 @@ impl WorkerQueue {
         self.inbox.delay_ms.store(u32::try_from(delay.as_millis()).unwrap_or(u32::MAX), Ordering::Relaxed);
     }
 
+    /// Like `set_delay`, for the time that the worker's requests have waited to be dispatched.
+    pub fn set_input_delay(&self, delay: Duration) {
+        self.inbox.input_delay_ms.store(u32::try_from(delay.as_millis()).unwrap_or(u32::MAX), Ordering::Relaxed);
+    }
+
+    /// The longer of the two delays.
     pub fn delay_ms(&self) -> u32 {
-        self.inbox.delay_ms.load(Ordering::Relaxed)
+        self.inbox.delay_ms.load(Ordering::Relaxed).max(self.inbox.input_delay_ms.load(Ordering::Relaxed))
     }
 }
 

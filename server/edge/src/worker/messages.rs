@@ -17,7 +17,7 @@ use crate::workers::WorkerMode;
 use crate::{ViewerEvent, WorkerEvent};
 
 /// Pending events are passed to the sink at this count, so that one batch occupies the runtime for only a few milliseconds.
-const PENDING_EVENTS_MAX: usize = 512;
+const PENDING_EVENTS_MAX: usize = 256;
 
 impl IoWorker {
     pub(super) fn handle_message(&mut self, index: u32, text: bool, bytes: &[u8]) {
