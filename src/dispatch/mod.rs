@@ -118,7 +118,7 @@ pub(crate) fn event_sink(
 impl Dispatcher {
     /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.
     fn dispatch_batch(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
-        let mut submissions = Vec::new();
+        let mut submissions = Vec::with_capacity(events.len());
         for event in events.drain(..) {
             let unordered = match event {
                 WorkerEvent::Event { connection, user, format, event } => match event.into_room_request() {

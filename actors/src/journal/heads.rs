@@ -27,8 +27,12 @@ impl HeadCache {
 
     /// Records that the room has an event with this seq.
     pub fn raise(&mut self, room: RoomId, seq: u64) {
-        let head = seq.max(self.get(room).unwrap_or(0));
-        if self.newer.len() >= ROOMS_MAX && !self.newer.contains_key(&room) {
+        if let Some(head) = self.newer.get_mut(&room) {
+            *head = seq.max(*head);
+            return;
+        }
+        let head = seq.max(self.older.get(&room).copied().unwrap_or(0));
+        if self.newer.len() >= ROOMS_MAX {
             self.older = std::mem::take(&mut self.newer);
             self.generation += 1;
         }

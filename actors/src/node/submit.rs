@@ -49,9 +49,11 @@ impl Node {
     /// Never blocks. Each submission gets exactly one response, which is `busy` under overload or if a queue is full. The submissions for
     /// one room reach it in order, as one actor message.
     pub fn submit(&self, submissions: impl IntoIterator<Item = Submission>) {
-        let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
-        let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
-        for request in submissions.into_iter().filter_map(|submission| self.acquire_permit(submission)) {
+        let submissions = submissions.into_iter();
+        let (count, _) = submissions.size_hint();
+        let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::with_capacity(count);
+        let mut room_indices: FastMap<RoomId, usize> = FastMap::with_capacity_and_hasher(count, Default::default());
+        for request in submissions.filter_map(|submission| self.acquire_permit(submission)) {
             let room = request.header.room;
             let index = match rooms.last() {
                 Some((last, _)) if *last == room => rooms.len() - 1,

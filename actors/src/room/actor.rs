@@ -3,12 +3,13 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
+use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SpawnErr};
 use schema::access::ViewerBudget;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
 use schema::peer::trace::Step;
 use schema::{ErrorCode, Event, RoomId, UserId};
+use smallvec::SmallVec;
 use store::code_of;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -25,6 +26,7 @@ use crate::restrictions::Load;
 use crate::room::Rooms;
 use crate::room::reply::Responder;
 use crate::routing::HANDOVER_TTL;
+use crate::routing::directory::Mailbox;
 use crate::telemetry::metrics::metrics;
 
 pub enum RoomMessage {
@@ -79,13 +81,13 @@ pub struct Request {
 struct PendingRequest {
     responder: Responder,
     /// A copy to resend to the room's next owner. `None` on a standalone node, and for a forwarded request, whose entry node has one.
-    resend: Option<(UserId, RequestHeader, RoomCommand)>,
+    resend: Option<Box<(UserId, RequestHeader, RoomCommand)>>,
 }
 
 impl PendingRequest {
     fn into_resend(self) -> Option<Request> {
         let responder = self.responder.keep_if_local()?;
-        let (user, header, command) = self.resend?;
+        let (user, header, command) = *self.resend?;
         Some(Request { user, header, command, responder })
     }
 }
@@ -94,6 +96,7 @@ pub(crate) struct RoomActor;
 
 pub struct State {
     ctx: Arc<Rooms>,
+    id: ActorId,
     room: RoomId,
     activation: u16,
     slot: Weak<dyn Submitter>,
@@ -166,6 +169,7 @@ impl Actor for RoomActor {
         let usage = ctx.memory.usage();
         let state = State {
             ctx,
+            id: handle.id(),
             room,
             activation,
             slot,
@@ -261,7 +265,7 @@ impl State {
             _ if self.has_moved => {}
             RoomMessage::Requests(requests) => {
                 self.last_used = Instant::now();
-                let inputs: Vec<RoomRequest> = requests.into_iter().map(|request| self.register(request)).collect();
+                let inputs: SmallVec<[RoomRequest; 1]> = requests.into_iter().map(|request| self.register(request)).collect();
                 self.step(myself, inputs.into_iter().map(Input::Request));
                 self.usage.set_roughly(self.memory_bytes());
             }
@@ -318,7 +322,7 @@ impl State {
         let Request { user, header, command, responder } = request;
         let token = self.next_token;
         self.next_token += 1;
-        let resend = (self.ctx.env.peers.is_clustered() && responder.is_local()).then(|| (user, header, command.clone()));
+        let resend = (self.ctx.env.peers.is_clustered() && responder.is_local()).then(|| Box::new((user, header, command.clone())));
         self.pending.insert(token, PendingRequest { responder, resend });
         RoomRequest { token, user, header, command }
     }
@@ -387,7 +391,7 @@ impl State {
             && let Some(slot) = self.slot.upgrade()
         {
             metrics().admitted.increment(admitted.len() as u64);
-            slot.submit(self.activation, myself.get_id(), self.room, admitted);
+            slot.submit(self.activation, self.id, self.room, admitted);
         }
     }
 

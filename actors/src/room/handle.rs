@@ -20,6 +20,8 @@ use crate::routing::directory::Mailbox;
 pub struct RoomHandle(Arc<Shared>);
 
 struct Shared {
+    /// A copy, which saves a cache miss for each post.
+    id: ActorId,
     actor: ActorRef<Envelope>,
     /// The ordered messages in the mailbox. It falls only under the lock.
     queued: AtomicUsize,
@@ -43,7 +45,7 @@ pub(crate) struct Turn<'a> {
 
 impl RoomHandle {
     pub(super) fn new(actor: ActorRef<Envelope>) -> Self {
-        Self(Arc::new(Shared { actor, queued: AtomicUsize::new(0), state: Mutex::new(None) }))
+        Self(Arc::new(Shared { id: actor.get_id(), actor, queued: AtomicUsize::new(0), state: Mutex::new(None) }))
     }
 
     /// Handles `Requests` or `Applied` at once if the room is free, and otherwise queues the message.
@@ -91,7 +93,7 @@ impl Mailbox for RoomHandle {
     }
 
     fn id(&self) -> ActorId {
-        self.0.actor.get_id()
+        self.0.id
     }
 }
 

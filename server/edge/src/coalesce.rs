@@ -36,13 +36,13 @@ impl HeldWrites {
         self.position(connection).map_or(0, |position| self.queue[position].bytes.len())
     }
 
-    /// The connection's buffer, to which the caller must append.
-    pub fn buffer(&mut self, connection: u32, now_us: u64) -> &mut Vec<u8> {
+    /// The connection's buffer, to which the caller must append. A new one counts as waiting since `since_us`, but overtakes no other.
+    pub fn buffer(&mut self, connection: u32, since_us: u64) -> &mut Vec<u8> {
         let position = self.position(connection).unwrap_or_else(|| {
             let index = connection as usize;
             self.numbers.resize(self.numbers.len().max(index + 1), NONE);
             self.numbers[index] = ((u64::from(self.popped) + self.queue.len() as u64) % u64::from(NONE)) as u32;
-            self.queue.push_back(HeldWrite { connection, since_us: now_us, bytes: Vec::with_capacity(INITIAL_BYTES) });
+            self.queue.push_back(HeldWrite { connection, since_us, bytes: Vec::with_capacity(INITIAL_BYTES) });
             self.queue.len() - 1
         });
         &mut self.queue[position].bytes

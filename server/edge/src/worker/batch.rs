@@ -52,8 +52,10 @@ pub(super) struct FrameBatch {
     pub has_waited: Cell<bool>,
     /// The connections that a batch of room events is for. `None` means all.
     feed: Option<Feed>,
-    /// By protocol level, as JSON and as MessagePack.
-    bytes: [[OnceCell<Bytes>; 2]; LEVEL as usize],
+    /// As JSON and as MessagePack.
+    bytes: [OnceCell<Bytes>; 2],
+    /// The same for each lower protocol level.
+    older_bytes: OnceCell<Box<[[OnceCell<Bytes>; 2]; LEVEL as usize]>>,
 }
 
 #[derive(Default)]
@@ -73,7 +75,7 @@ impl FrameBatch {
     }
     fn for_feed(events: Vec<EncodedEvent>, kind: Kind, feed: Option<Feed>) -> Rc<Self> {
         let level = events.iter().map(EncodedEvent::level).fold(1, u16::max);
-        Rc::new(Self { events, level, kind, has_waited: Cell::new(false), feed, bytes: Default::default() })
+        Rc::new(Self { events, level, kind, has_waited: Cell::new(false), feed, bytes: Default::default(), older_bytes: OnceCell::new() })
     }
     pub fn one(event: EncodedEvent, kind: Kind) -> Rc<Self> {
         Self::many(vec![event], kind)
@@ -83,9 +85,8 @@ impl FrameBatch {
     }
     /// Wraps an already encoded frame, which is the same in both formats.
     pub fn frame(bytes: Bytes, kind: Kind) -> Rc<Self> {
-        let mut batch = Self { events: Vec::new(), level: 1, kind, has_waited: Cell::new(false), feed: None, bytes: Default::default() };
-        batch.bytes[0] = [bytes.clone().into(), bytes.into()];
-        Rc::new(batch)
+        let bytes = [bytes.clone().into(), bytes.into()];
+        Rc::new(Self { events: Vec::new(), level: 1, kind, has_waited: Cell::new(false), feed: None, bytes, older_bytes: OnceCell::new() })
     }
 
     /// Splits events into batches of about `bytes_max`.
@@ -116,6 +117,11 @@ impl FrameBatch {
         self.feed.is_none_or(|own| own == feed)
     }
 
+    /// When the room accepted the first event, in Unix milliseconds.
+    pub(crate) fn accepted_ms(&self) -> Option<u64> {
+        Some(self.events.first()?.events().first()?.at)
+    }
+
     fn must_split(&self, level: u8) -> bool {
         self.level >= EVENTS_LEVEL && u16::from(level) < EVENTS_LEVEL
     }
@@ -130,7 +136,8 @@ impl FrameBatch {
     pub fn bytes(&self, format: Format, level: u8) -> &Bytes {
         let must_split = self.must_split(level);
         let level = u16::from(level).clamp(1, self.level);
-        self.bytes[usize::from(level - 1)][usize::from(format == Format::MessagePack)].get_or_init(|| {
+        let formats = if level == self.level { &self.bytes } else { &self.older_bytes.get_or_init(Box::default)[usize::from(level - 1)] };
+        formats[usize::from(format == Format::MessagePack)].get_or_init(|| {
             let events = self.events.iter().flat_map(|event| if must_split { event.split() } else { std::slice::from_ref(event) });
             let payloads = || events.clone().map(|event| event.bytes_for(format, level));
             let mut out = Vec::with_capacity(payloads().map(|payload| frame_bytes(payload.len())).sum());

@@ -13,6 +13,9 @@ use crate::slab::Phase;
 const DELAY_MIN_US: u64 = 2_000;
 /// The worker sleeps for at least this fraction of the delay, so that each wake-up has many writes to make.
 const WAKEUPS_PER_DELAY: u64 = 16;
+/// The time that an event took to reach the worker shortens its wait by at most this much. The rest keeps writes batched on a late node,
+/// and if the owner's clock is behind.
+const AGE_PERCENT_MAX: u64 = 60;
 /// What a connection holds is at most this fraction of its outbox, to which the bytes move if the kernel refuses them.
 const OUTBOX_SHARE: usize = 4;
 
@@ -38,7 +41,9 @@ impl IoWorker {
         if self.held.bytes_of(index) + bytes > limits.coalesce_bytes_max.min(limits.outbox_bytes_max / OUTBOX_SHARE) {
             return false;
         }
-        let buffer = self.held.buffer(index, self.now_us);
+        let accepted_ms = batches.clone().filter_map(FrameBatch::accepted_ms).min();
+        let age_us = accepted_ms.map_or(0, |at_ms| self.wall_ms.saturating_sub(at_ms).saturating_mul(1_000));
+        let buffer = self.held.buffer(index, self.now_us.saturating_sub(age_us.min(self.write_delay_us * AGE_PERCENT_MAX / 100)));
         for batch in batches {
             buffer.extend_from_slice(batch.bytes(entry.format, entry.level));
             self.tally.frames_out += u64::from(batch.frames(entry.level));

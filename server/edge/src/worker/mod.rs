@@ -36,7 +36,7 @@ use std::os::fd::AsRawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use mio::unix::SourceFd;
@@ -93,6 +93,8 @@ pub(super) struct IoWorker {
     now: Tick,
     now_ms: u64,
     now_us: u64,
+    /// Unix milliseconds at the start of this iteration.
+    wall_ms: u64,
     /// The deadline for closing all connections, set by `WorkerCommand::Drain`.
     draining: Option<Tick>,
     /// Set until every connection has been told to reconnect.
@@ -167,6 +169,7 @@ impl IoWorker {
             now: Tick(0),
             now_ms: 0,
             now_us: 0,
+            wall_ms: 0,
             draining: None,
             staggered_drain: None,
             next_move: 0,
@@ -230,6 +233,7 @@ impl IoWorker {
         let started = Instant::now();
         self.now_us = started.duration_since(self.shared.started).as_micros() as u64;
         self.now_ms = self.now_us / 1_000;
+        self.wall_ms = actors::now_ms();
         self.load.update(self.now_us);
         self.write_delay_us = self.load.write_delay_us();
         self.now = Tick::from_ms(self.now_ms);
@@ -332,16 +336,16 @@ impl IoWorker {
         outbox::OutboxLimits { bytes_max: self.shared.limits.outbox_bytes_max, frames_max: self.shared.limits.outbox_frames_max }
     }
 
-    /// Records the latency from the room to the socket write, in which a held write counts with its longest wait. Clock skew between nodes
+    /// Records the latency from the room to the socket write, in which a held write counts with the longest wait. Clock skew between nodes
     /// may exceed that latency.
     fn record_delivery_latency(&mut self) {
         if self.delivered_event_times.is_empty() {
             return;
         }
-        let now_ms = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        let now_ms = actors::now_ms();
         let held = Duration::from_micros(self.held.oldest_us().map_or(0, |since_us| self.now_us - since_us));
         for at_ms in self.delivered_event_times.drain(..) {
-            self.metrics.delivery_seconds.record(Duration::from_millis(now_ms.saturating_sub(at_ms)) + held);
+            self.metrics.delivery_seconds.record(Duration::from_millis(now_ms.saturating_sub(at_ms)).max(held));
         }
     }
 
