@@ -73,10 +73,11 @@ impl Reader {
         mut newer: usize,
     ) -> Result<rest::Page, Error> {
         loop {
-            let page = self.scan_compact(room, view, pivot, older, newer).await?;
+            let mut page = self.scan_compact(room, view, pivot, older, newer).await?;
             if older.max(newer) <= 1 || marks_fit(&page.marks) {
                 return Ok(page);
             }
+            self.discard_annotations(&mut page.marks);
             older = older.min(page.events.len()).div_ceil(2).max(older.min(1));
             newer = newer.min(page.events.len()).div_ceil(2).max(newer.min(1));
         }

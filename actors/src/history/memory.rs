@@ -9,6 +9,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use schema::Event;
 use store::Error;
 use store::memory::scaled_limit;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -87,6 +88,14 @@ impl ReadPermit {
 }
 
 impl Reader {
+    /// Drops the annotations of an attempt that is repeated for fewer messages, so that they do not count against the next one.
+    pub(super) fn discard_annotations(&self, annotations: &mut Vec<Event>) {
+        *annotations = Vec::new();
+        if let Some(allowance) = &self.allowance {
+            allowance.used_bytes.store(0, Relaxed);
+        }
+    }
+
     /// Waits for memory, and runs `read` once or twice. Fails with `Unknown` if no memory becomes free in time.
     pub(crate) async fn with_permit<T, F>(&self, read: impl Fn(Self) -> F) -> Result<(T, ReadPermit), Error>
     where

@@ -157,6 +157,7 @@ impl Reader {
                 if events.len() <= 1 || marks_fit(&page.marks) {
                     break;
                 }
+                self.discard_annotations(&mut page.marks);
                 events = trim_to_fit(events, focus, events.iter().map(|event| weight(event)).sum::<usize>() / 2);
             }
             page.marks.extend(self.floor_deletions(floor, page.from, page.to).await?);

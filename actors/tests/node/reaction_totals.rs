@@ -156,6 +156,26 @@ async fn pages_end_early_if_their_edits_are_large() {
     }
 }
 
+#[tokio::test]
+async fn a_page_that_ends_early_keeps_its_reactions() {
+    let (fixture, room) = room_with_message().await;
+    let mut targets = Vec::new();
+    for _ in 0..40 {
+        targets.push(append(&fixture, 1, room, RoomCommand::Post { text: "short".into(), reply: None, origin: None }).await);
+    }
+    for target in targets {
+        append(&fixture, 1, room, RoomCommand::Edit { target, text: "x".repeat(16_000) }).await;
+    }
+    store_reactions(&fixture, room, 16_000).await;
+    let query = PageQuery { room, after: Some(TARGET - 1), limit: Some(41), ..PageQuery::default() };
+    let page = fixture.node.history(user(1), query).await.unwrap();
+    let (compact, _) = fixture.node.compact_page(user(1), query).await.unwrap();
+    for page in [&*page, &compact] {
+        let reactions = page.marks.iter().filter(|mark| matches!(mark.body, EventBody::React { .. })).count();
+        assert_eq!((page.events.len() < 41, reactions), (true, 16_000));
+    }
+}
+
 async fn shows_secret(fixture: &TestNode, room: RoomId) -> [bool; 2] {
     let query = PageQuery { room, before: Some(TARGET + 1), ..PageQuery::default() };
     let marks = fixture.node.page(user(1), query, Format::Json).await.unwrap().bytes;
