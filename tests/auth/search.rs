@@ -97,6 +97,18 @@ async fn the_first_page_has_a_common_name_from_the_end_of_the_alphabet() {
 }
 
 #[tokio::test]
+async fn a_username_is_a_candidate_before_any_number_of_equal_display_names() {
+    let (auth, _) = indexed().await;
+    for n in 0..300 {
+        add(&auth, &format!("u{n}"), "Peter").await;
+    }
+    let named = [add(&auth, "peter", "").await, add(&auth, "peter.pan", "").await];
+    let candidates = auth.accounts.indexed_candidates("@Peter", 100).await.unwrap();
+    assert_eq!(candidates.users[..2], named);
+    assert!(!candidates.is_complete);
+}
+
+#[tokio::test]
 async fn the_index_holds_no_text_and_nothing_of_a_renamed_and_erased_user() {
     let (auth, store) = indexed().await;
     let user = add(&auth, "wombat", "Quokka Numbat").await;

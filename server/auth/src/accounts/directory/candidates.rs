@@ -12,6 +12,8 @@ use crate::{Accounts, Error};
 
 /// The longest words of a query are looked up. The others only filter.
 const WORDS_MAX: usize = 3;
+/// The search index does not tell usernames from display names, so this many are looked up separately.
+const USERNAMES_MAX: usize = 20;
 
 /// Users who may match a text. Their names have not been checked.
 #[derive(Default)]
@@ -23,12 +25,16 @@ pub struct Candidates {
 }
 
 impl Accounts {
-    /// Looks `text` up in the index alone, and stops at about `count` users for each of its words.
+    /// Looks `text` up in the indexes alone, and stops at about `count` users for each of its words. Usernames that start with it come first.
     pub async fn indexed_candidates(&self, text: &str, count: usize) -> Result<Candidates, Error> {
         if !self.is_index_complete().await? {
             return Ok(Candidates::default());
         }
-        self.candidates(&Filter::new(text, None).text, count.div_ceil(usize::from(SHARDS))).await
+        let filter = Filter::new(text, None);
+        let mut users: Vec<UserId> = self.by_username(&filter, USERNAMES_MAX).await?.iter().map(|user| user.id).collect();
+        let found = self.candidates(&filter.text, count.div_ceil(usize::from(SHARDS))).await?;
+        users.extend(found.users);
+        Ok(Candidates { users: distinct(users), is_complete: found.is_complete })
     }
 
     /// `text` must be folded. Each look-up reads up to `shard_rows` rows of every shard.

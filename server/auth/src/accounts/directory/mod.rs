@@ -91,11 +91,7 @@ impl Accounts {
         if filter.among.is_some() && scope.len() <= 2 * BATCH {
             return self.matching(filter, &scope).await;
         }
-        let mut found = Vec::new();
-        if filter.text.bytes().all(|byte| name::ALLOWED_CHARS.contains(&byte)) {
-            found = self.scan_names(filter.text.as_bytes(), b"", limit).await?;
-            found.retain(|user| filter.matches(user));
-        }
+        let mut found = self.by_username(filter, limit).await?;
         if found.len() >= limit {
             return Ok(found);
         }
@@ -112,6 +108,16 @@ impl Accounts {
         // Other users' matches may have crowded out those in the scope, so the scope itself is read.
         scope.sort_unstable();
         self.add_matches(filter, scope, limit, &mut found).await?;
+        Ok(found)
+    }
+
+    /// The matches among the first `limit` usernames that start with the text.
+    async fn by_username(&self, filter: &Filter, limit: usize) -> Result<Vec<User>, Error> {
+        if !filter.text.bytes().all(|byte| name::ALLOWED_CHARS.contains(&byte)) {
+            return Ok(Vec::new());
+        }
+        let mut found = self.scan_names(filter.text.as_bytes(), b"", limit).await?;
+        found.retain(|user| filter.matches(user));
         Ok(found)
     }
 
