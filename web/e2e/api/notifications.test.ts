@@ -137,7 +137,8 @@ test.concurrent('an active user who leaves is notified only of what is still unr
   await ends(missed, 'sent', 'mention');
 });
 
-test.concurrent('a report over the socket holds pushes until the same login leaves over REST', async ({ onTestFinished }) => {
+// The timeout is shorter than a report lasts, so that a lapse cannot release the push.
+test.concurrent('a report over the socket holds pushes until its login leaves over REST', { timeout: 80_000 }, async ({ onTestFinished }) => {
   const { ben, room, post, ends } = await setUp();
   const client = await connect(node.url, ben);
   onTestFinished(() => client.connection.stop());
@@ -149,7 +150,7 @@ test.concurrent('a report over the socket holds pushes until the same login leav
   expect(await client.rpc(nil, 'attention', { active: true })).toEqual({});
   const seq = await post();
   await ends(seq, 'pending', 'active');
-  await ben.notify.reportAttention(false);
+  await client.auth.ask('/v1/push/attention', { method: 'PUT', body: { active: false } });
   await ends(seq, 'sent', 'mention');
 });
 
