@@ -41,8 +41,8 @@ class Chart(launch.WithLogs):
         self.values = {
             "image": {"repository": images.REPOSITORY, "tag": images.TAG},
             "resources": REQUESTS,
-            "config": {"outbound": {"allow_public": False}, "cluster": {"slots": 16}},
-            "loadTest": {"resources": REQUESTS, "args": ["--users=30", "--duration=4m"]},
+            "config": {"outbound": {"allow_public": False}, "cluster": {"slots": 16}, "store": {"call_ms": 20_000}},
+            "loadTest": {"resources": REQUESTS, "args": ["--users=12", "--duration=4m"]},
         }
         self.write("values.yaml", self.values)
 

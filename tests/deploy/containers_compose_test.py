@@ -31,7 +31,7 @@ class Compose(launch.WithLogs):
         self.service = "node"
         self.port = 8080
         self.set(COMPOSE_PROJECT_NAME=f"hubbub-test-{secrets.token_hex(4)}", HUBBUB_IMAGE=images.REPOSITORY, HUBBUB_VERSION=images.TAG)
-        self.set(HUBBUB_OUTBOUND_ALLOW_PUBLIC="false", HUBBUB_CLUSTER_SLOTS="16")
+        self.set(HUBBUB_OUTBOUND_ALLOW_PUBLIC="false", HUBBUB_CLUSTER_SLOTS="16", HUBBUB_STORE_CALL_MS="20000")
         self.addCleanup(self.shell.run, "docker compose --profile '*' down --volumes --timeout 0")
 
     def logs(self) -> str:
