@@ -27,10 +27,12 @@ const QUIET: Duration = Duration::from_millis(8);
 /// Longer than the interval at which the node looks for jobs.
 const QUIET_AFTER_JOBS: Duration = Duration::from_millis(1500);
 const IDLE_CPU_MAX: Duration = Duration::from_millis(40);
+const TOKEN_RENEWAL: Duration = Duration::from_secs(180);
 
 pub struct Installation {
     node: Process,
     world: World,
+    tokens_renewed: Instant,
     /// By caller.
     sockets: HashMap<String, Socket>,
     /// `{mock}`, the address of webhooks and of the assistant's model. It never responds.
@@ -48,6 +50,9 @@ impl Installation {
         }
         if options.database.is_configured() {
             keys.extend(options.database.prepare(&options.server)?);
+            let files = folder.join("files");
+            std::fs::create_dir_all(&files)?;
+            keys.push(("files", "dir", format!("{:?}", files.display().to_string())));
         }
         let node = Process::start(&options.server, folder, &keys, Some((0..options.processors).collect())).await?;
         let mut world = World::with_admin(&node).await?;
@@ -55,7 +60,7 @@ impl Installation {
         for script in ["server.txt", "tenant.txt"] {
             world.run(&samples::read(&format!("{}/{script}", samples::FOLDER))?).await?;
         }
-        Ok(Self { node, world, sockets: HashMap::new(), _mock: mock })
+        Ok(Self { node, world, tokens_renewed: Instant::now(), sockets: HashMap::new(), _mock: mock })
     }
 
     /// A line that starts with `*count` runs `count × factor` times, with the number of each run as `{n}`.
@@ -72,7 +77,13 @@ impl Installation {
             let outcomes: Vec<_> = runs.buffer_unordered(CONCURRENT_REQUESTS).inspect(|_| bar.inc(1)).try_collect().await?;
             self.world.values.extend(outcomes.into_iter().flat_map(|(_, captured)| captured));
         }
-        self.settle(QUIET_AFTER_JOBS).await.map(drop)
+        self.settle(QUIET_AFTER_JOBS).await?;
+        self.renew_tokens().await
+    }
+
+    async fn renew_tokens(&mut self) -> Result<()> {
+        self.tokens_renewed = Instant::now();
+        self.world.run(&super::read("tokens.txt")?).await
     }
 
     /// The node's address and the captured values other than numbered ones, as JSON.
@@ -82,6 +93,9 @@ impl Installation {
     }
 
     pub async fn measure(&mut self, operation: &Operation) -> Result<Runs> {
+        if self.tokens_renewed.elapsed() > TOKEN_RENEWAL {
+            self.renew_tokens().await?;
+        }
         let quiet = if operation.is_final { QUIET_AFTER_JOBS } else { QUIET };
         let mut costs = Vec::new();
         for _ in 0..if operation.is_final { 1 } else { RUNS } {
