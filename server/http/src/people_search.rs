@@ -14,8 +14,10 @@ use super::{Http, Problem};
 
 /// The users of the set that are read in one turn.
 const PAGE: usize = 1_000;
-/// The index is read again, twice as far, whenever the turns have doubled up to this number.
-const INDEX_TURNS_MAX: usize = 16;
+/// What a turn without users costs, in reads of single rows. A page of a tenant may hold no outside user.
+const TURN_COST_MIN: usize = PAGE / 8;
+/// The index is read again, twice as far, whenever the cost of the turns has doubled up to this number.
+const INDEXED_MAX: usize = 16 * PAGE;
 
 #[derive(Clone, Copy)]
 pub(super) enum People<'a> {
@@ -36,14 +38,18 @@ impl People<'_> {
         let mut found = HashSet::new();
         let mut examined = HashSet::new();
         let mut after = None;
-        for turn in 1_usize.. {
+        let mut cost = 0;
+        let mut indexed_count = 0;
+        loop {
             let (users, next) = self.page(http, after).await?;
             if next.is_none() {
                 found.extend(users);
                 break;
             }
-            if turn.is_power_of_two() && turn <= INDEX_TURNS_MAX {
-                let mut indexed = http.0.auth.accounts.indexed_candidates(text, turn * PAGE).await?;
+            cost += users.len().max(TURN_COST_MIN);
+            if (2 * indexed_count..=INDEXED_MAX).contains(&cost) {
+                indexed_count = cost;
+                let mut indexed = http.0.auth.accounts.indexed_candidates(text, indexed_count).await?;
                 indexed.users.retain(|user| examined.insert(*user));
                 for batch in indexed.users.chunks(limits::PAGE_MAX) {
                     add_matches(http, text, self.among(http, batch).await?, limit, &mut found).await?;

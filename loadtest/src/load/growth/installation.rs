@@ -186,10 +186,11 @@ impl Installation {
         }
     }
 
-    /// The reads and the rows written so far. The reads leave out the job queues, which are polled on a timer.
+    /// The reads and the rows written so far. The embedded store's reads leave out the job queues, which are polled on a timer.
     async fn store_counts(&self) -> Result<(f64, f64)> {
         let metrics = Metrics::fetch(self.node.admin_address(), TIMEOUT).await?;
         let reads = metrics.series("hubbub_store_reads_total").filter(|(labels, _)| !labels.contains("\"job"));
-        Ok((reads.map(|(_, count)| count).sum(), metrics.sum("hubbub_store_rows_total")))
+        let statements = metrics.series("hubbub_store_statements_total").filter(|(labels, _)| labels.contains("read"));
+        Ok((reads.chain(statements).map(|(_, count)| count).sum(), metrics.sum("hubbub_store_rows_total")))
     }
 }
