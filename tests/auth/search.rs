@@ -78,9 +78,19 @@ async fn a_search_reads_few_rows_and_finds_rare_names_and_colleagues_among_thous
         after = page.next;
     }
     assert!(names.len() == 2_001 && names.is_sorted_by(|a, b| a < b), "pages have every match once");
-    let sparse = auth.accounts.search_page("z", "", 10).await.unwrap();
-    assert!(sparse.users.is_empty() && sparse.next.is_some(), "a page ends before it has read all users");
-    assert_eq!(auth.accounts.search_page("z", &sparse.next.unwrap(), 10).await.unwrap().users[0].id, colleague);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_page_for_one_letter_continues_to_its_first_match() {
+    let (auth, _) = indexed().await;
+    for n in 0..4_500 {
+        add(&auth, &format!("a{n}"), "").await;
+    }
+    let zed = add(&auth, "zed", "").await;
+    let page = auth.accounts.search_page("z", "", 10).await.unwrap();
+    assert_eq!((page.users[0].id, page.next), (zed, None));
+    let page = auth.accounts.search_page("y", "", 10).await.unwrap();
+    assert_eq!((page.users.len(), page.next), (0, None));
 }
 
 #[tokio::test]

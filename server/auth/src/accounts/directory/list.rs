@@ -1,9 +1,12 @@
 //! Lists users in the order of their usernames, with limited work per page.
 
+use std::time::Duration;
+
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use schema::UserId;
 use schema::record::User;
+use tokio::time::Instant;
 
 use super::Filter;
 use crate::{Accounts, Error, check_username};
@@ -13,6 +16,8 @@ const EXAMINED_MAX: usize = 2_000;
 const BATCH: usize = 250;
 /// The index rows per shard that are read before each walk.
 const SHARD_ROWS: [usize; 3] = [128, 512, 4_096];
+/// How long a page without a match keeps walking. It keeps the request well within its client's timeout.
+const EMPTY_PAGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A page may be short or empty although `next` is present.
 #[derive(Clone, Debug)]
@@ -34,7 +39,16 @@ impl Accounts {
 
     /// The users that match `text`, after the username `after`. The cursor is the `after` of the next page.
     pub async fn search_page(&self, text: &str, after: &str, limit: usize) -> Result<UserPage, Error> {
-        self.page(&Filter::new(text, None), &after.to_lowercase(), limit.max(1)).await
+        let filter = Filter::new(text, None);
+        let limit = limit.max(1);
+        let deadline = Instant::now() + EMPTY_PAGE_TIMEOUT;
+        let mut page = self.page(&filter, &after.to_lowercase(), limit).await?;
+        // An empty page would look as if nobody matched.
+        while page.users.is_empty() && Instant::now() < deadline {
+            let Some(after) = page.next.take() else { break };
+            page = self.walk(&filter, &after, limit).await?;
+        }
+        Ok(page)
     }
 
     /// `limit` must not be 0.
