@@ -53,7 +53,7 @@ impl Reader {
         let room = query.room;
         let reader = self.with_reaction_marks(self.reads_reactions && !query.totals);
         let read = |reader: Self| async move { reader.read_compact(room, view, pivot, limit - newer, newer).await };
-        let (mut page, permit) = reader.with_permit(read).await?;
+        let (mut page, permit) = reader.with_permit(room, read).await?;
         if query.totals {
             page.reactions = self.reaction_totals(room, view, &page.events, Some(user)).await?;
         }

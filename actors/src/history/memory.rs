@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use schema::Event;
+use schema::{Event, RoomId};
 use store::Error;
 use store::memory::scaled_limit;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -97,10 +97,14 @@ impl Reader {
     }
 
     /// Waits for memory, and runs `read` once or twice. Fails with `Unknown` if no memory becomes free in time.
-    pub(crate) async fn with_permit<T, F>(&self, read: impl Fn(Self) -> F) -> Result<(T, ReadPermit), Error>
+    pub(crate) async fn with_permit<T, F>(&self, room: RoomId, read: impl Fn(Self) -> F) -> Result<(T, ReadPermit), Error>
     where
         F: Future<Output = Result<T, Error>>,
     {
+        // Reads of unavailable rooms must not hold the permits of the others.
+        if !self.env.router.wait_for_owner(self.slot(room)).await {
+            return Err(Error::Unknown("the room's owner is unavailable".into()));
+        }
         let within = |allowance: Arc<Allowance>| Box::pin(read(Self { allowance: Some(allowance), ..self.clone() }));
         let allowance = Arc::new(Allowance::default());
         let small = acquire(&self.pools.small, SMALL_PERMIT_BYTES).await?;

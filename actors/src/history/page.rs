@@ -123,7 +123,7 @@ impl Reader {
     /// Stores the read's permit in `permit`, which the caller holds for as long as the page.
     async fn read_permitted(&self, room: RoomId, view: &View, span: Span, permit: &mut ReadPermit) -> Result<rest::Page, store::Error> {
         let reader = self.with_reaction_marks(span.has_reactions);
-        let (page, acquired) = boxed(reader.with_permit(|reader| async move { reader.read_page(room, view, span).await })).await?;
+        let (page, acquired) = boxed(reader.with_permit(room, |reader| async move { reader.read_page(room, view, span).await })).await?;
         *permit = acquired;
         Ok(page)
     }

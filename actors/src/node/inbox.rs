@@ -269,7 +269,7 @@ impl Node {
         let view = &view;
         let reader = self.reader();
         let (mut page, _permit) =
-            reader.with_permit(|reader| async move { reader.annotated_messages(room, view, start, limit).await }).await?;
+            reader.with_permit(room, |reader| async move { reader.annotated_messages(room, view, start, limit).await }).await?;
         page.reactions = reader.reaction_totals(room, view, &page.messages, member).await?;
         Ok(page)
     }

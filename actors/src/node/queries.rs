@@ -200,7 +200,7 @@ impl Node {
         self.services.shed.check(Class::History).map_err(|refused| refused.code)?;
         let view = self.readable_view(user, room).await?;
         let reader = self.services.reader.with_reaction_marks(!totals);
-        let read = reader.with_permit(|reader| async move { reader.pins(room, after, limit).await });
+        let read = reader.with_permit(room, |reader| async move { reader.pins(room, after, limit).await });
         let (mut pinned, permit) = read.await.map_err(code_of)?;
         pinned.permit = permit;
         if totals {

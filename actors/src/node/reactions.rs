@@ -13,7 +13,7 @@ impl Node {
     pub async fn messages_at(&self, user: UserId, room: RoomId, seqs: &[u64], totals: bool) -> Result<SelectedMessages, RequestError> {
         let view = self.readable_view(user, room).await?;
         let reader = self.reader().with_reaction_marks(!totals);
-        let ((events, marks), permit) = reader.with_permit(|reader| async move { reader.messages_at(room, seqs).await }).await?;
+        let ((events, marks), permit) = reader.with_permit(room, |reader| async move { reader.messages_at(room, seqs).await }).await?;
         let reactions = if totals { reader.reaction_totals(room, &view, &events, Some(user)).await? } else { Vec::new() };
         Ok(SelectedMessages { events, marks, reactions, permit })
     }

@@ -1,5 +1,6 @@
 //! The writes that a deletion or a redaction needs beyond its own rows. They depend on what is stored.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::limits::HISTORY_BUCKET;
@@ -50,6 +51,13 @@ pub(crate) async fn erase_messages(records: &dyn Records, messages: &[Event], la
     }
     write_all(records, last_edits).await?;
     apply_through(records, &deletions, true, last_seq).await
+}
+
+/// Drops each redaction that a later one of the same message covers. A room's `removals` must be in order.
+pub(super) fn drop_covered(removals: &mut Vec<Arc<Event>>) {
+    let redacted = |event: &Event| if let EventBody::Edit { target, .. } = event.body { Some((event.room, target)) } else { None };
+    let last: HashMap<_, u64> = removals.iter().filter_map(|event| Some((redacted(event)?, event.seq))).collect();
+    removals.retain(|event| redacted(event).is_none_or(|message| last[&message] == event.seq));
 }
 
 /// A deleted message and its edits lose their bodies and keep their cmids. An edit among `removals` removes only the earlier text.
@@ -117,7 +125,8 @@ async fn erase_annotations(
             }
         }
         let Some(last) = rows.get(limit - 1) else { return Ok(are_all_readable) };
-        limit = EDITS_PAGE;
+        // The previous redaction is usually near, so the pages grow gradually.
+        limit = EDITS_PAGE.min(limit * 4);
         let rest = annotations(removal, target, limit).to(last.key.sort.clone());
         page = empty_if_damaged(records.scan(rest).await.map(Some))?;
     }
@@ -174,6 +183,15 @@ mod tests {
     fn edit(seq: u64) -> Event {
         let body = EventBody::Edit { target: TARGET, text: "status".into(), silent: false };
         Event { room: RoomId::default(), seq, ordinal: 1, at: 1, user: UserId::default(), cmid: Cmid::default(), body }
+    }
+
+    #[test]
+    fn a_round_applies_only_the_last_redaction_of_each_message_and_every_deletion() {
+        let other = Event { body: EventBody::Edit { target: 1, text: "other".into(), silent: false }, ..edit(4) };
+        let deletion = Event { body: EventBody::Delete { target: TARGET, reason: None }, ..edit(7) };
+        let mut removals = [edit(3), other, edit(5), edit(6), deletion].map(Arc::new).to_vec();
+        drop_covered(&mut removals);
+        assert_eq!(removals.iter().map(|event| event.seq).collect::<Vec<_>>(), [4, 6, 7]);
     }
 
     /// The edits below seq 40 keep their text here, so that reading one shows as a write.

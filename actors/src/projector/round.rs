@@ -57,7 +57,8 @@ impl Projector {
         // Heads are written last, so a reader that finds a head also finds all other rows up to it.
         self.write(head_rows(batches), pacing).await?;
         let events = batches.iter().flat_map(|(_, _, events)| events);
-        let removals: Vec<Arc<Event>> = events.filter(|event| removes_text(event, self.reader.keeps_edit_history())).cloned().collect();
+        let mut removals: Vec<Arc<Event>> = events.filter(|event| removes_text(event, self.reader.keeps_edit_history())).cloned().collect();
+        erasure::drop_covered(&mut removals);
         for part in removals.chunks(erasure::REMOVALS_PER_READ) {
             let writes = erasure::rows(&*self.env.records, part).await?;
             self.write(writes, pacing).await?;
