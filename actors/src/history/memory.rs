@@ -102,8 +102,9 @@ impl Reader {
         F: Future<Output = Result<T, Error>>,
     {
         // Reads of unavailable rooms must not hold the permits of the others.
-        if !self.env.router.wait_for_owner(self.slot(room)).await {
-            return Err(Error::Unknown("the room's owner is unavailable".into()));
+        let is_available = self.env.router.wait_for_owner(self.slot(room)).await;
+        if !is_available && self.owner(room).is_some_and(|owner| self.env.peers.unreachable_seconds(owner) > 0) {
+            return Err(Error::Unknown("the room's owner is unreachable".into()));
         }
         let within = |allowance: Arc<Allowance>| Box::pin(read(Self { allowance: Some(allowance), ..self.clone() }));
         let allowance = Arc::new(Allowance::default());
