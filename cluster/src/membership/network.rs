@@ -49,7 +49,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, id: u64, _node: &BasicNode) -> Client {
-        Client { network: self.clone(), to: NodeId(id), pending: None, acknowledged: None }
+        Client { network: self.clone(), to: NodeId(id), pending: None, acknowledged: None, matched: None }
     }
 }
 
@@ -62,6 +62,8 @@ pub struct Client {
     pending: Option<PendingAppend>,
     /// The last append, if it succeeded.
     acknowledged: Option<SentAppend>,
+    /// The last entry that the node is known to have stored.
+    matched: Option<LogId<u64>>,
 }
 
 struct SentAppend {
@@ -170,10 +172,18 @@ impl RaftNetwork<TypeConfig> for Client {
         request: AppendEntriesRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, Failure<openraft::error::Infallible>> {
-        match self.append(request).await? {
-            Response::Append(result) => result.map_err(|error| self.remote_error(error)),
-            _ => Err(wrong_node()),
+        let previous = request.prev_log_id;
+        let last = request.entries.last().map(|entry| entry.log_id).or(previous);
+        let Response::Append(result) = self.append(request).await? else { return Err(wrong_node()) };
+        match &result {
+            Ok(AppendEntriesResponse::Success) => self.matched = self.matched.max(last),
+            Ok(AppendEntriesResponse::Conflict) if previous <= self.matched => {
+                self.matched = None;
+                tracing::warn!(node = self.to.0, "a node has lost Raft entries, probably in a disk rollback; sending them again");
+            }
+            _ => {}
         }
+        result.map_err(|error| self.remote_error(error))
     }
 
     async fn install_snapshot(

@@ -82,6 +82,7 @@ impl Membership {
         let RaftStorage { mut stored, writer, writer_task } = storage;
         let identity = stored.identity.expect("the identity must be saved before membership starts");
         let log = LogStore::new(&mut stored, writer.clone());
+        log.verify()?;
         let machine = StateMachine::new(&mut stored, writer)?;
         let state = machine.watch();
         let drains = machine.drains();

@@ -12,7 +12,7 @@ use openraft::{LogState, OptionalSend, RaftLogId, RaftLogReader, StorageIOError}
 use parking_lot::Mutex;
 
 use super::disk::{Write, encode};
-use super::{Entry, LogId, StorageError, Stored, TypeConfig, Vote, Writer};
+use super::{Entry, Error, LogId, StorageError, Stored, TypeConfig, Vote, Writer};
 
 /// Limits one read so that an append request fits in a frame. A read returns at least one entry.
 const READ_BYTES_MAX: usize = 512 << 10;
@@ -22,6 +22,8 @@ const READ_BYTES_MAX: usize = 512 << 10;
 pub struct LogStore {
     cache: Arc<Mutex<LogCache>>,
     writer: Writer,
+    /// False only in openraft's storage suite, which writes logs with gaps.
+    pub(super) refuses_gaps: bool,
 }
 
 struct LogCache {
@@ -35,8 +37,25 @@ impl LogStore {
     pub fn new(stored: &mut Stored, writer: Writer) -> Self {
         let entries = std::mem::take(&mut stored.entries);
         let cache = LogCache { vote: stored.vote, purged: stored.purged, entries };
-        Self { cache: Arc::new(Mutex::new(cache)), writer }
+        Self { cache: Arc::new(Mutex::new(cache)), writer, refuses_gaps: true }
     }
+
+    /// Fails if the stored log has a gap. Releases up to 0.6.0 could write one after the node's disk was rolled back.
+    pub(crate) fn verify(&self) -> Result<(), Error> {
+        let cache = self.cache.lock();
+        ensure_no_gap(cache.purged.map_or(0, |id| id.index), cache.entries.keys().copied())
+    }
+}
+
+/// Fails unless `indexes` continue a log that ends at `last`.
+fn ensure_no_gap(mut last: u64, indexes: impl Iterator<Item = u64>) -> Result<(), Error> {
+    for index in indexes {
+        if index > last + 1 {
+            return Err(Error::Damaged(format!("entries {} to {} are missing", last + 1, index - 1)));
+        }
+        last = last.max(index);
+    }
+    Ok(())
 }
 
 impl RaftLogReader<TypeConfig> for LogStore {
@@ -92,7 +111,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let mut rows = Vec::new();
         {
+            let entries: Vec<Entry> = entries.into_iter().collect();
             let mut cache = self.cache.lock();
+            if self.refuses_gaps {
+                let last = cache.entries.keys().next_back().copied().or(cache.purged.map(|id| id.index));
+                if let Err(error) = ensure_no_gap(last.unwrap_or(0), entries.iter().map(|entry| entry.log_id.index)) {
+                    return Err(StorageIOError::write_logs(&error).into());
+                }
+            }
             for entry in entries {
                 let index = entry.log_id.index;
                 let bytes = encode(&entry);

@@ -39,6 +39,6 @@ pub enum Error {
     Open { path: String, reason: String },
     #[error("cannot write the Raft log: {0}")]
     Write(String),
-    #[error("the Raft log is damaged ({0}); move it away and rejoin as a new node")]
+    #[error("the Raft log is damaged ({0}); run `hubbub cluster remove` for this node, and rejoin with an empty data directory")]
     Damaged(String),
 }
