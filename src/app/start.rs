@@ -106,6 +106,8 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let router = router::router(config, &auth, &node, &active, &workers, services, work).merge(router::probes(&startup.health));
     let listener = Listener::new(workers.clone(), router, origins, router::trusted_proxies(config), certificates);
     listener.set_capacity(budget, move || hellos.is_full());
+    let checked = Arc::downgrade(&listener);
+    startup.health.note_while("proxy", move || checked.upgrade().map_or(Ok(()), |listener| listener.check_proxies()));
     if config.edge.http_fallback {
         listener.set_fallback(Fallback::for_node(&node, &startup.cluster.member.derive_secret("hubbub http fallback")?, &config.limits));
     }

@@ -295,8 +295,10 @@ fn only_trusted_proxies_set_the_address_that_is_counted() {
     let proxied: Vec<_> = ["203.0.113.1", "203.0.113.2", "203.0.113.3"].map(|client| upgrade([127, 0, 0, 9], client)).into();
     assert!(proxied.iter().all(|(_, status)| status == "101"));
     assert_eq!(upgrade([127, 0, 0, 9], "203.0.113.1").1, "429");
+    assert_eq!(edge.listener.check_proxies(), Ok(()));
     let (_open, first) = upgrade([127, 0, 0, 8], "203.0.113.7");
     assert_eq!((first.as_str(), upgrade([127, 0, 0, 8], "203.0.113.8").1.as_str()), ("101", "429"));
+    assert!(edge.listener.check_proxies().unwrap_err().starts_with("127.0.0.8 "));
 }
 
 #[test]

@@ -39,7 +39,7 @@ pub struct Limits {
     pub head_fields_max: usize,
     /// Timeout for request headers and for a TLS handshake. Beyond it: closed.
     ///
-    /// Between requests a connection may be idle for 75 s, or for 620 s if it comes from one of `edge.trusted_proxies`.
+    /// Between requests a connection may be idle for 75 s, or for 920 s if it comes from one of `edge.trusted_proxies`.
     pub head_ms: u32,
     /// Timeout for a valid hello. Beyond it: close 4004.
     pub hello_ms: u32,

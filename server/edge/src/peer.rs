@@ -22,6 +22,10 @@ pub struct TrustedProxies {
 }
 
 impl TrustedProxies {
+    pub(crate) fn header(&self) -> &str {
+        if self.address_header.is_empty() { "x-forwarded-for" } else { self.address_header.as_str() }
+    }
+
     pub fn contains(&self, address: IpAddr) -> bool {
         self.networks.iter().any(|network| network.contains(&address.to_canonical()))
     }
@@ -33,8 +37,7 @@ impl Peer {
         if !proxies.contains(self.address) {
             return Self { address: self.address.to_canonical(), ..self };
         }
-        let header = if proxies.address_header.is_empty() { "x-forwarded-for" } else { proxies.address_header.as_str() };
-        let lines = headers.get_all(header).into_iter().filter_map(|value| value.to_str().ok());
+        let lines = headers.get_all(proxies.header()).into_iter().filter_map(|value| value.to_str().ok());
         let hops: Vec<&str> = lines.flat_map(|line| line.split(',')).map(str::trim).collect();
         let mut address = self.address;
         for hop in hops.into_iter().rev() {

@@ -38,9 +38,9 @@ use crate::workers::NewConnection;
 
 /// The WebSocket endpoint.
 const SOCKET_PATH: &str = "/v1/ws";
-/// A balancer answers 502 if the node closes a connection that it is about to reuse. Most reuse one for 60 s, and some for 600 s.
+/// A balancer answers 502 if the node closes a connection that it is about to reuse. Most reuse one for 60 s, and Cloudflare for 900 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
-const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(620);
+const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(920);
 /// After `close`, a connection has this long for a last request, whose response announces the close.
 const CLOSE_GRACE: Duration = Duration::from_millis(250);
 
@@ -151,11 +151,13 @@ impl Listener {
         mut request: Request<Incoming>,
         connection: Arc<HttpConnection>,
     ) -> Result<Response<Body>, Infallible> {
+        self.unlisted_proxy.on_request(connection.peer.ip(), request.headers(), &self.proxies);
         let is_admitted = connection.acquire_http_permit(&self.workers);
         if !is_admitted || request.uri().path() == SOCKET_PATH {
             let id = RequestId::of(request.headers());
             let mut response = if is_admitted { self.handle_upgrade(request, &connection, &id) } else { self.reject_too_many(&id) };
             id.add_to_response(response.headers_mut());
+            self.note_refusal(&connection, response.status());
             if response.status() != StatusCode::SWITCHING_PROTOCOLS {
                 tracing::debug!(request = %id, status = response.status().as_u16(), "connection rejected");
             }
@@ -168,11 +170,18 @@ impl Listener {
             Some(fallback) => Box::pin(self.handle_fallback(fallback, request, &connection)).await,
             None => self.router.call(request).await?,
         };
+        self.note_refusal(&connection, response.status());
         // A proxy's idle connections must not use up the reserve, and it is told instead of being timed out.
         if self.is_draining() || self.is_reserve_in_use() || (connection.is_proxy && self.is_half_full()) {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)
+    }
+
+    fn note_refusal(&self, connection: &HttpConnection, status: StatusCode) {
+        if status == StatusCode::TOO_MANY_REQUESTS {
+            self.unlisted_proxy.on_refusal(connection.peer.ip(), std::time::Instant::now());
+        }
     }
 
     fn reject_too_many(&self, id: &RequestId) -> Response<Body> {

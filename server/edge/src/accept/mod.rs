@@ -9,13 +9,14 @@ mod connection;
 mod http_connection;
 mod streams;
 mod turns;
+mod unlisted_proxy;
 
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::Router;
 use hyper_util::service::TowerToHyperService;
@@ -27,6 +28,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 
 use self::turns::HandshakeTurns;
+use self::unlisted_proxy::UnlistedProxy;
 use super::addresses::{AddressPermit, SocketKind};
 use super::budget::ConnectionBudget;
 use super::certificates::Certificates;
@@ -52,6 +54,7 @@ pub struct Listener {
     origins: Origins,
     /// Trusted proxies. Their clients are counted instead of their own connections.
     proxies: TrustedProxies,
+    unlisted_proxy: UnlistedProxy,
     certificates: Option<Arc<Certificates>>,
     accepts: NodeMutex<Rate>,
     tls_accepts: NodeMutex<Rate>,
@@ -91,6 +94,7 @@ impl Listener {
             router: TowerToHyperService::new(router),
             origins,
             proxies,
+            unlisted_proxy: UnlistedProxy::default(),
             certificates,
             workers,
             draining: AtomicBool::new(false),
@@ -117,6 +121,11 @@ impl Listener {
     /// Turns the HTTP fallback on. Only the first call has an effect.
     pub fn set_fallback(&self, fallback: Arc<Fallback>) {
         let _ = self.fallback.set(fallback);
+    }
+
+    /// Fails while a proxy that is not trusted has recently reached a limit.
+    pub fn check_proxies(&self) -> Result<(), String> {
+        self.unlisted_proxy.check(Instant::now())
     }
 
     /// The share of the connection budget that is in use.
@@ -264,7 +273,10 @@ impl Listener {
         if self.proxies.contains(peer.ip()) {
             return Ok((permit, None));
         }
-        let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
+        let Some(unknown) = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown) else {
+            self.unlisted_proxy.on_refusal(peer.ip(), Instant::now());
+            return Err(&self.metrics.refused_unauthenticated);
+        };
         Ok((permit, Some(unknown)))
     }
 }
