@@ -9,7 +9,7 @@ use scylla::statement::Statement;
 use tokio::time::Instant;
 
 use super::connect::{CqlConfig, conditional_profile};
-use super::data_center::connect;
+use super::data_center::{addresses, connect};
 use super::keyspace::{self, explain_tablets};
 use super::reply::{decode_error, refusal, to_store_error};
 use crate::Error;
@@ -107,6 +107,7 @@ pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'stati
     super::inspect::findings(&session, config).await.require_durable(config)?;
     // Even with IF NOT EXISTS, creating a keyspace needs a permission on all keyspaces.
     if super::inspect::replication(&session, &config.keyspace).await.is_empty() {
+        ensure_enough_nodes(replication, addresses(&session, &config.data_center).len(), &config.data_center)?;
         keyspace::create(&session, config, replication).await?;
     }
     let definition = "(number int PRIMARY KEY, name text, done boolean) WITH comment = 'which files of schema/cql this keyspace has seen'";
@@ -125,6 +126,17 @@ pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'stati
         }
     }
     Ok(done)
+}
+
+/// The database would create a keyspace that it cannot use, and a later run would keep that keyspace.
+fn ensure_enough_nodes(replication: u16, nodes: usize, data_center: &str) -> Result<(), Error> {
+    if usize::from(replication) <= nodes {
+        return Ok(());
+    }
+    Err(Error::Unusable(format!(
+        "replication factor {replication} needs as many database nodes, but data centre \"{data_center}\" has {nodes}; add nodes, or \
+         pass --replication {nodes}"
+    )))
 }
 
 /// Records a migration that nodes of the base feature level do not know. They then refuse to start and print its name.
@@ -198,6 +210,12 @@ pub async fn run(session: &Session, statement: &str) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn replication_factor_may_not_exceed_the_nodes() {
+        assert_eq!(ensure_enough_nodes(3, 3, "east"), Ok(()));
+        assert!(ensure_enough_nodes(3, 1, "east").unwrap_err().to_string().ends_with("pass --replication 1"));
+    }
 
     #[test]
     fn older_or_newer_keyspace_is_rejected_with_instructions() {

@@ -3,7 +3,8 @@
 
 use std::collections::HashMap;
 
-use futures_util::future::try_join_all;
+use futures_util::FutureExt;
+use futures_util::future::{try_join, try_join_all, try_join4, try_join5};
 use schema::cql::table_name;
 use schema::record::{Mode, Table};
 use scylla::client::execution_profile::ExecutionProfileHandle;
@@ -73,7 +74,7 @@ impl Statements {
     pub(crate) async fn for_table(&self, session: &Session, config: &CqlConfig, table: Table) -> Result<&TableStatements, Error> {
         let marker_ttl_s = self.paging.marker_ttl_s;
         // Boxed, so that every store call does not carry this future's size.
-        let prepare = || Box::pin(async move { TableStatements::prepare(&Preparer::new(session, config), table, marker_ttl_s).await });
+        let prepare = || async move { TableStatements::prepare(&Preparer::new(session, config), table, marker_ttl_s).await }.boxed();
         self.tables[&table].get_or_try_init(prepare).await
     }
 }
@@ -127,27 +128,30 @@ impl TableStatements {
         };
         let [up, up_to, down, down_to] =
             [(false, false), (false, true), (true, false), (true, true)].map(|(newest, end)| scan(newest, end));
-        let scans =
-            [preparer.plain(&up).await?, preparer.plain(&up_to).await?, preparer.plain(&down).await?, preparer.plain(&down_to).await?];
         let row = if table == Table::RequestKeys { "WHERE partition_key IN (?, ?) AND sort_key = ?" } else { ROW };
-        let get = preparer.plain(&format!("SELECT value, {stamp} FROM {name} {row}")).await?;
+        let get = format!("SELECT value, {stamp} FROM {name} {row}");
         // An INSERT would add a row marker, which Cassandra counts as a tombstone after it expires.
-        let marker = preparer.plain(&format!("UPDATE {name} USING TIMESTAMP ? AND TTL {marker_ttl_s} SET value = 0x {ROW}")).await?;
-        if is_conditional {
-            let put = format!("INSERT INTO {name} (partition_key, sort_key, value, version) VALUES (?, ?, ?, 1) IF NOT EXISTS");
-            let replace = format!("UPDATE {name} SET value = ?, version = ? {ROW} IF version = ?");
-            return Ok(Self {
-                get,
-                scans,
-                marker,
-                put: preparer.conditional(&put).await?,
-                replace: Some(preparer.conditional(&replace).await?),
-                delete: preparer.conditional(&format!("DELETE FROM {name} {ROW} IF EXISTS")).await?,
-            });
-        }
-        let put = format!("INSERT INTO {name} (partition_key, sort_key, value) VALUES (?, ?, ?) USING TIMESTAMP ?");
-        let delete = format!("DELETE FROM {name} USING TIMESTAMP ? {ROW}");
-        Ok(Self { get, scans, marker, put: preparer.plain(&put).await?, replace: None, delete: preparer.plain(&delete).await? })
+        let marker = format!("UPDATE {name} USING TIMESTAMP ? AND TTL {marker_ttl_s} SET value = 0x {ROW}");
+        let put = if is_conditional {
+            format!("INSERT INTO {name} (partition_key, sort_key, value, version) VALUES (?, ?, ?, 1) IF NOT EXISTS")
+        } else {
+            format!("INSERT INTO {name} (partition_key, sort_key, value) VALUES (?, ?, ?) USING TIMESTAMP ?")
+        };
+        let delete =
+            if is_conditional { format!("DELETE FROM {name} {ROW} IF EXISTS") } else { format!("DELETE FROM {name} USING TIMESTAMP ? {ROW}") };
+        let replace = format!("UPDATE {name} SET value = ?, version = ? {ROW} IF version = ?");
+        let replace = async { if is_conditional { preparer.conditional(&replace).await.map(Some) } else { Ok(None) } };
+        // Each preparation waits for every database node, in all data centres, so they run concurrently.
+        let scans = try_join4(preparer.plain(&up), preparer.plain(&up_to), preparer.plain(&down), preparer.plain(&down_to));
+        let others = try_join5(
+            preparer.plain(&get),
+            preparer.plain(&marker),
+            preparer.write(&put, is_conditional),
+            preparer.write(&delete, is_conditional),
+            replace,
+        );
+        let (scans, (get, marker, put, delete, replace)) = try_join(scans, others).await?;
+        Ok(Self { get, scans: scans.into(), put, replace, delete, marker })
     }
 
     pub fn scan(&self, newest_first: bool, has_end: bool) -> &PreparedStatement {
@@ -166,6 +170,9 @@ impl<'a> Preparer<'a> {
     }
     async fn conditional(&self, text: &str) -> Result<PreparedStatement, Error> {
         self.prepare(text, &self.conditional, None, false).await
+    }
+    async fn write(&self, text: &str, is_conditional: bool) -> Result<PreparedStatement, Error> {
+        if is_conditional { self.conditional(text).await } else { self.plain(text).await }
     }
     /// Prepares a read that observes every earlier conditional statement, including those with an unknown outcome.
     async fn serial(&self, text: &str) -> Result<PreparedStatement, Error> {

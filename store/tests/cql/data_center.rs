@@ -22,6 +22,18 @@ fn another_data_centre_than_the_recorded_one_is_refused() {
     });
 }
 
+#[test]
+fn too_large_a_replication_factor_creates_no_keyspace() {
+    let config = CqlConfig { keyspace: format!("{}_wide", KEYSPACE.keyspace), ..KEYSPACE.clone() };
+    run(async {
+        // The factor is not checked for a keyspace that exists.
+        for _ in 0..2 {
+            let message = migrate(&config, 9).await.unwrap_err().to_string();
+            assert!(message.contains("pass --replication"), "{message}");
+        }
+    });
+}
+
 /// The test database has one data centre, so the move ends where it began. Its steps are the same.
 #[test]
 fn an_interrupted_move_keeps_nodes_out_until_it_is_repeated_with_all_fences() {

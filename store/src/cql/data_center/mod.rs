@@ -144,7 +144,7 @@ impl Survey {
 }
 
 /// The driver uses the contact points only to learn these addresses.
-fn addresses(session: &Session, data_center: &str) -> Vec<String> {
+pub(super) fn addresses(session: &Session, data_center: &str) -> Vec<String> {
     let state = session.get_cluster_state();
     let nodes = state.get_nodes_info().iter().filter(|node| node.datacenter.as_deref() == Some(data_center));
     nodes.map(|node| node.address.to_string()).collect()
