@@ -176,6 +176,9 @@ class Chart(launch.WithLogs):
         self.assertEqual(self.shell.run(f"kubectl get pods {coordinator} -o jsonpath='{{..phase}}'"), "Running", "the load ended too early")
         report = self.shell.run(f"kubectl logs --follow --tail=-1 {coordinator}")
         print(report)
+        # A pod serves no metrics while it restarts. If the harness lost the pods, all gaps would last until the end.
+        gap_ends = [end for _, end in set(re.findall(r"(\S+) served no metrics from \d+ to (\d+) s", report))]
+        self.assertEqual(len(set(gap_ends)), len(gap_ends), report)
         self.assertEqual(self.shell.run(f"kubectl get pods {coordinator} -o jsonpath='{{..exitCode}}'"), "0", report)
         self.shell.run(stop)
 

@@ -123,6 +123,7 @@ pub const FOR_TESTS: &[Tool] = &[
         hint: "run `apt-get install firefox-esr`",
     },
     Tool { name: "buildah", programs: &["buildah"], args: &["--version"], min_version: &[], hint: "run `apt-get install buildah`" },
+    Tool { name: "containerd", programs: &["containerd"], args: &["--version"], min_version: &[], hint: "run `.ci/install --all`" },
     Tool {
         name: "actionlint",
         programs: &["actionlint"],

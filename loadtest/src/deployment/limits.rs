@@ -26,15 +26,19 @@ fn per_minute(scenario: &Scenario, persona: &Persona, kinds: &[ActionKind]) -> f
 }
 
 /// Measures the rate limit per user with an account of its own, and returns a warning if the scenario exceeds it.
-pub(crate) async fn check_user_rate(deployment: &Deployment, scenario: &Scenario, target: Target) -> Result<Option<String>> {
+pub(crate) async fn check_user_rate(
+    deployment: &Deployment,
+    scenario: &Scenario,
+    target: Target,
+    spreads_sources: bool,
+) -> Result<Option<String>> {
     // Searches have a separate budget of the same size.
     let of_persona =
         |it| per_minute(scenario, it, &[Post, Edit, React, Typing, Thread, Upload, View]).max(per_minute(scenario, it, &[Search]));
     let devices = scenario.population.users.div_ceil(scenario.population.accounts());
     let needed = scenario.persona.values().map(of_persona).fold(0.0, f64::max) * f64::from(devices);
     let requests = (needed * scenario.duration_us() as f64 / 60e6).ceil() as u32;
-    let is_local = target.node.is_ipv4() && target.node.ip().is_loopback();
-    let target = Target { source: is_local.then(|| source(rand::random_range(0..10_000_000), 0)), ..target };
+    let target = Target { source: spreads_sources.then(|| source(rand::random_range(0..10_000_000), 0)), ..target };
     let user = deployment.create_user(target, 0).await?;
     let probe = tokio::time::timeout(PROBE_TIMEOUT, measure_user_rate(target, user, requests)).await;
     Ok(match probe.context("timed out").flatten() {

@@ -12,6 +12,7 @@ use crate::cluster::{ClusterSpec, Database, LocalCluster};
 use crate::deployment::ServerApi;
 use crate::process::{self, ConfigOverride, Process, parse_override};
 use crate::run::{self, MonitoredNode, RemoteWorkers, WorkerKind, WorkerOptions};
+use crate::users::accepts_other_sources;
 
 // How to reach a running server.
 #[derive(Clone, Debug, clap::Args)]
@@ -160,7 +161,7 @@ pub(super) fn parse_address(text: &str) -> Result<SocketAddr, String> {
 }
 
 /// Returns at least one address, all of one IP version.
-fn resolve_all(text: &str) -> Result<Vec<SocketAddr>, String> {
+pub(super) fn resolve_all(text: &str) -> Result<Vec<SocketAddr>, String> {
     let host = text.trim_start_matches("http://").trim_end_matches('/');
     let resolved = host.to_socket_addrs().map_err(|error| format!("{error}; expected an address such as 127.0.0.1:8080"))?;
     // IPv4 is preferred, because a node listens on it by default.
@@ -184,6 +185,8 @@ pub struct TargetNodes {
     pub running: Vec<Target>,
     /// The admin ports to sample.
     pub admins: Vec<SocketAddr>,
+    /// The values of `--admin`, whose addresses can change during a run.
+    pub admin_names: Vec<String>,
     pub api_key: Option<String>,
     folder: Option<tempfile::TempDir>,
 }
@@ -207,9 +210,10 @@ impl TargetNodes {
             trust: connection.trust()?,
             nodes: nodes.clone(),
             workers,
+            spreads_sources: accepts_other_sources(running[0]).await,
             ..run::Options::new(mode, running[0].node)
         };
-        Ok(Self { nodes, options: run, running, admins, api_key, folder: None })
+        Ok(Self { nodes, options: run, running, admins, admin_names: options.admin.clone(), api_key, folder: None })
     }
 
     pub async fn prepare(options: &Options, mode: &str) -> Result<Self> {
@@ -268,7 +272,7 @@ impl TargetNodes {
         let diagnosed = if DIAGNOSED_MODES.contains(&mode) { &nodes[..] } else { &[] };
         let admins = MonitoredNode::read_each(diagnosed, Process::admin_address).await?;
         let api_key = if needs_api_key { Some(nodes[0].process().await?.create_api_key(ServerApi::SCOPES).await?) } else { None };
-        Ok(Self { nodes, options: run, running: Vec::new(), admins, api_key, folder: Some(folder) })
+        Ok(Self { nodes, options: run, running: Vec::new(), admins, admin_names: Vec::new(), api_key, folder: Some(folder) })
     }
 
     /// Appends the end of the first node's log to `error`, if the harness started that node.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use futures_util::FutureExt;
 
 use super::node::TargetNodes;
 use super::{node, output};
@@ -75,7 +76,7 @@ impl Session {
     pub async fn begin(&mut self) -> Result<()> {
         if let Some(target) = self.targets.running.first() {
             self.print_cleanup_command();
-            let check = limits::check_user_rate(&self.deployment, &self.scenario, *target);
+            let check = limits::check_user_rate(&self.deployment, &self.scenario, *target, self.targets.options.spreads_sources);
             let warning = self.targets.options.stop.cancel_on_request(check).await?;
             self.warnings.extend(warning);
         }
@@ -92,9 +93,15 @@ impl Session {
     /// Samples the nodes' metrics from `start` until `work` has finished.
     pub async fn sample<T>(&self, start: impl Future<Output = ()>, work: impl Future<Output = T>) -> (T, Vec<NodeMetrics>) {
         let mut nodes: Vec<_> = self.targets.admins.iter().map(|address| NodeMetrics { address: *address, samples: Vec::new() }).collect();
+        let names = self.targets.admin_names.clone();
+        let resolve = move || {
+            let names = names.clone();
+            let lookup = move || names.iter().flat_map(|name| node::resolve_all(name).unwrap_or_default()).collect::<Vec<_>>();
+            async move { tokio::task::spawn_blocking(lookup).await.unwrap_or_default() }.boxed()
+        };
         let result = tokio::select! {
             result = work => result,
-            never = async { start.await; scrape::sample(&mut nodes).await } => match never {},
+            never = async { start.await; scrape::sample(&mut nodes, &resolve).await } => match never {},
         };
         (result, nodes)
     }
@@ -130,7 +137,7 @@ async fn check_server(scenario: &Scenario, targets: &TargetNodes, deployment: &D
         deployment.check_access(*target).await?;
     }
     let mut warnings = scrape::check(admins, scenario.population.users + scenario.viewers().sum::<u32>()).await?;
-    let machines = (!running[0].node.ip().is_loopback()).then(|| workers.total() - workers.workers.saturating_sub(1));
+    let machines = (!targets.options.spreads_sources).then(|| workers.total() - workers.workers.saturating_sub(1));
     warnings.extend(limits::above_defaults(scenario, running.len().max(admins.len()) as u32, machines, api_key.is_some()));
     if api_key.is_none() {
         warnings.extend(deployment.save_password().err().map(|error| format!("a later `cleanup` will not work: {error:#}")));

@@ -77,6 +77,8 @@ pub struct Options {
     pub mode: String,
     /// The nodes' addresses. Unless they form a cluster, users and rooms are divided among them, and node faults hit the first one.
     pub addresses: Vec<SocketAddr>,
+    /// Whether users connect to local nodes from many loopback addresses.
+    pub spreads_sources: bool,
     /// TLS trust settings; `None` disables TLS.
     pub trust: Option<Trust>,
     /// The nodes whose processes are known.
@@ -107,6 +109,7 @@ impl Options {
         Self {
             mode: mode.to_owned(),
             addresses: vec![address],
+            spreads_sources: true,
             trust: None,
             nodes: MonitoredNode::find_local(address).into_iter().collect(),
             local_cluster: None,

@@ -41,7 +41,7 @@ pub struct Prepared {
 /// Each run uses different source addresses, because the sign-up limit per address lasts for hours.
 pub(super) fn target_config(options: &Options, is_cluster: bool) -> TargetConfig {
     let is_local = options.addresses.iter().all(|address| address.ip().is_loopback());
-    let sources = is_local.then(|| rand::random_range(0..10_000_000));
+    let sources = (is_local && options.spreads_sources).then(|| rand::random_range(0..10_000_000));
     TargetConfig { nodes: options.addresses.clone(), is_cluster, sources, trust: options.trust.clone() }
 }
 

@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::process::Metrics;
@@ -74,14 +75,28 @@ pub async fn check(admins: &[SocketAddr], users: u32) -> Result<Vec<String>> {
     Ok(warnings)
 }
 
+/// Returns the current addresses of all admin ports.
+type Resolver = dyn Fn() -> BoxFuture<'static, Vec<SocketAddr>> + Send + Sync;
+
 /// Adds a sample to each node every second, until it is cancelled. It must be called at `RunEvent::Started`.
-pub async fn sample(nodes: &mut [NodeMetrics]) -> Infallible {
+pub async fn sample(nodes: &mut [NodeMetrics], resolve: &Resolver) -> Infallible {
     tokio::time::sleep(Duration::from_micros(super::START_DELAY_US)).await;
-    join_all(nodes.iter_mut().map(sample_node)).await;
+    let sampled = Mutex::new(nodes.iter().map(|node| node.address).collect::<Vec<_>>());
+    let samplers: Vec<_> = nodes.iter_mut().map(|node| sample_node(node, &sampled, resolve)).collect();
+    join_all(samplers).await;
     std::future::pending().await
 }
 
-async fn sample_node(node: &mut NodeMetrics) {
+/// Returns the address to sample after `failed`. A replaced pod's address is no longer resolved, and its new one is not `sampled` yet.
+fn next_address(failed: SocketAddr, resolved: &[SocketAddr], sampled: &mut Vec<SocketAddr>) -> SocketAddr {
+    let replacement = resolved.iter().copied().find(|address| !sampled.contains(address));
+    let Some(replacement) = replacement.filter(|_| !resolved.contains(&failed)) else { return failed };
+    sampled.retain(|address| *address != failed);
+    sampled.push(replacement);
+    replacement
+}
+
+async fn sample_node(node: &mut NodeMetrics, sampled: &Mutex<Vec<SocketAddr>>, resolve: &Resolver) {
     let started = Instant::now();
     let mut timer = interval(Duration::from_secs(1));
     timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -90,7 +105,11 @@ async fn sample_node(node: &mut NodeMetrics) {
     loop {
         timer.tick().await;
         // A node that is down leaves a gap.
-        let Ok(scrape) = fetch(node.address).await else { continue };
+        let Ok(scrape) = fetch(node.address).await else {
+            let resolved = resolve().await;
+            node.address = next_address(node.address, &resolved, &mut sampled.lock().expect("no sampler panics"));
+            continue;
+        };
         let at_s = started.elapsed().as_secs_f64();
         let cpu_s = scrape.sum("process_cpu_seconds_total");
         if let Some((before_s, before)) = &previous {
@@ -107,6 +126,16 @@ async fn sample_node(node: &mut NodeMetrics) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_replaced_node_is_sampled_at_its_new_address() {
+        let [first, second, new] = [1, 2, 3].map(|host| SocketAddr::from(([127, 0, 0, host], 9090)));
+        let mut sampled = vec![first, second];
+        assert_eq!(next_address(first, &[second], &mut sampled), first);
+        assert_eq!(next_address(second, &[second, new], &mut sampled), second);
+        assert_eq!(next_address(first, &[second, new], &mut sampled), new);
+        assert_eq!(next_address(second, &[new], &mut sampled), second);
+    }
 
     #[test]
     fn samples_cover_only_their_interval_and_show_a_stalled_store() {

@@ -18,6 +18,7 @@ pub(crate) use provision::provision;
 pub use rooms::create_rooms;
 pub use sign_up::sign_up;
 pub(crate) use sign_up::sign_up_one;
+pub(crate) use source::accepts_other_sources;
 pub use source::source;
 
 use crate::client::{Api, Error, Settings, Target};

@@ -137,8 +137,11 @@ impl TableStatements {
         } else {
             format!("INSERT INTO {name} (partition_key, sort_key, value) VALUES (?, ?, ?) USING TIMESTAMP ?")
         };
-        let delete =
-            if is_conditional { format!("DELETE FROM {name} {ROW} IF EXISTS") } else { format!("DELETE FROM {name} USING TIMESTAMP ? {ROW}") };
+        let delete = if is_conditional {
+            format!("DELETE FROM {name} {ROW} IF EXISTS")
+        } else {
+            format!("DELETE FROM {name} USING TIMESTAMP ? {ROW}")
+        };
         let replace = format!("UPDATE {name} SET value = ?, version = ? {ROW} IF version = ?");
         let replace = async { if is_conditional { preparer.conditional(&replace).await.map(Some) } else { Ok(None) } };
         // Each preparation waits for every database node, in all data centres, so they run concurrently.

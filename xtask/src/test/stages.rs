@@ -96,6 +96,7 @@ const SDKS: Tools = &["Python", "Java", "javac", "Maven", "Dart", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
 const NET: Tools = &["ip", "nft", "faketime", "Java", "Maven"];
 const PRODUCTION: Tools = &["ip", "Java", "Maven", "Python", "HAProxy", "OpenSSL", "systemd", "Prometheus"];
+const CONTAINERS: Tools = &["Python", "Java", "Maven", "OpenSSL", "ip", "nft", "Redis", "coturn", "Prometheus", "containerd"];
 const OBSERVE: Tools = &["Prometheus", "Redis", "Java", "Maven"];
 
 impl Stage {
@@ -198,6 +199,10 @@ pub const STAGES: &[Stage] = &[
     All.stage(Alone(&[]), "net/service", "service during lasting network faults (needs root)", NET, || suites::net("service")),
     All.stage(Alone(&[]), "net/cassandra", "service during lasting faults, on Cassandra (needs root)", NET, suites::net_on_cassandra),
     All.stage(Alone(&[]), "production", "the production guide in network namespaces (needs root)", PRODUCTION, suites::production),
+    All.stage(Alone(&[]), "containers/compose", "Compose with each profile (needs root or Docker)", CONTAINERS, suites::compose),
+    All.stage(Alone(&[]), "containers/chart-one", "the chart with a backup and a restore", CONTAINERS, || suites::chart("with_a_backup")),
+    All.stage(Alone(&[]), "containers/chart-grow", "the chart, from one node to a cluster", CONTAINERS, || suites::chart("grows")),
+    All.stage(Alone(&[]), "containers/chart-three", "the chart with three nodes under load", CONTAINERS, || suites::chart("three_nodes")),
     All.stage(Alone(&[]), "install", "`cargo install` of HEAD, with its embedded client", &["Chromium"], install::run),
 ];
 

@@ -48,6 +48,21 @@ pub fn production() -> Result<Tally> {
     run_and_tally(Command::new("python3").arg("tests/deploy/production_test.py").env("HUBBUB_BIN", node).env("XTASK_BIN", xtask))
 }
 
+pub fn compose() -> Result<Tally> {
+    containers(&["tests/deploy/containers_compose_test.py"])
+}
+
+/// Runs the chart's tests whose names contain `filter`.
+pub fn chart(filter: &str) -> Result<Tally> {
+    containers(&["tests/deploy/containers_chart_test.py", "-k", filter])
+}
+
+fn containers(args: &[&str]) -> Result<Tally> {
+    // The tests have no route to a Maven repository.
+    crate::cassandra::fetch_jars()?;
+    run_and_tally(Command::new("python3").args(args).env("HUBBUB_BIN", build::server()?))
+}
+
 pub fn web_unit() -> Result<Tally> {
     run_and_tally(run::npm("web").args(["run", "test"]))
 }
