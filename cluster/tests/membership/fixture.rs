@@ -132,6 +132,10 @@ impl TestCluster {
         self.clock.clone()
     }
 
+    pub fn raft_file(&self, name: &str) -> std::path::PathBuf {
+        self.dirs[name].path().join("raft.redb")
+    }
+
     pub fn wipe(&mut self, name: &str) {
         self.dirs.remove(name);
     }

@@ -13,6 +13,7 @@ mod quiet;
 mod random_faults;
 mod releases;
 mod replacement;
+mod rollback;
 mod scaling;
 mod sick_network;
 mod single_node;
