@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import resource
 import secrets
 import shutil
 import socket
@@ -40,6 +41,11 @@ class Compose(launch.WithLogs):
     def set(self, **variables: str) -> None:
         with self.dotenv.open("a") as file:
             file.writelines(f"{name}={value}\n" for name, value in variables.items())
+
+    def override(self, service: str, **settings: object) -> Path:
+        file = self.shell.directory / "compose.override.yaml"
+        file.write_text(json.dumps({"services": {service: settings}}))
+        return file
 
     def hubbub(self, arguments: str) -> str:
         return self.shell.run(f"docker compose exec -T {self.service} hubbub {arguments}")
@@ -88,8 +94,7 @@ class Compose(launch.WithLogs):
         self.expect_refused(f"node {archive} --trial", "not supported")
         self.expect_refused(f"node-on-cassandra {archive}", "the running service is node")
 
-        override = self.shell.directory / "compose.override.yaml"
-        override.write_text(json.dumps({"services": {"node": {"command": ["${HUBBUB_NODE_DATA_DIR:+cannot-}serve"]}}}))
+        override = self.override("node", command=["${HUBBUB_NODE_DATA_DIR:+cannot-}serve"])
         self.assertIn("the previous data is served again", self.shell.refusal(f"./restore.sh node {archive}"))
         override.unlink()
         self.shell.run("docker compose up -d --wait")
@@ -134,6 +139,9 @@ class Compose(launch.WithLogs):
     def test_scylla_s3_and_opensearch_with_a_backup_in_a_bucket(self) -> None:
         for service in ("scylla", "s3", "opensearch"):
             images.provide(service)
+        if sandbox.is_inside():
+            # The file asks for more open files than some machines allow.
+            self.override("opensearch", ulimits={"nofile": resource.getrlimit(resource.RLIMIT_NOFILE)[1]})
         self.service = "node-on-scylla"
         self.shell.run(manual("compose", "services.env"))
         eventually(lambda: self.hubbub("config check --connect"), 300)
