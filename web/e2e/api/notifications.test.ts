@@ -138,21 +138,25 @@ test.concurrent('an active user who leaves is notified only of what is still unr
 });
 
 // The timeout is shorter than a report lasts, so that a lapse cannot release the push.
-test.concurrent('a report over the socket holds pushes until its login leaves over REST', { timeout: 80_000 }, async ({ onTestFinished }) => {
-  const { ben, room, post, ends } = await setUp();
-  const client = await connect(node.url, ben);
-  onTestFinished(() => client.connection.stop());
-  const nil = '00000000-0000-0000-0000-000000000000';
-  await client.rpc(nil, 'attention', { active: false });
-  await ends(await post(), 'sent', 'mention');
-  await expect(client.rpc(nil, 'attention', { active: 1 })).rejects.toMatchObject({ code: 'bad_request' });
-  await expect(client.rpc(room, 'attention', { active: true })).rejects.toMatchObject({ code: 'not_found' });
-  expect(await client.rpc(nil, 'attention', { active: true })).toEqual({});
-  const seq = await post();
-  await ends(seq, 'pending', 'active');
-  await client.auth.ask('/v1/push/attention', { method: 'PUT', body: { active: false } });
-  await ends(seq, 'sent', 'mention');
-});
+test.concurrent(
+  'a report over the socket holds pushes until its login leaves over REST',
+  { timeout: 80_000 },
+  async ({ onTestFinished }) => {
+    const { ben, room, post, ends } = await setUp();
+    const client = await connect(node.url, ben);
+    onTestFinished(() => client.connection.stop());
+    const nil = '00000000-0000-0000-0000-000000000000';
+    await client.rpc(nil, 'attention', { active: false });
+    await ends(await post(), 'sent', 'mention');
+    await expect(client.rpc(nil, 'attention', { active: 1 })).rejects.toMatchObject({ code: 'bad_request' });
+    await expect(client.rpc(room, 'attention', { active: true })).rejects.toMatchObject({ code: 'not_found' });
+    expect(await client.rpc(nil, 'attention', { active: true })).toEqual({});
+    const seq = await post();
+    await ends(seq, 'pending', 'active');
+    await client.auth.ask('/v1/push/attention', { method: 'PUT', body: { active: false } });
+    await ends(seq, 'sent', 'mention');
+  },
+);
 
 test.concurrent('a held push respects a read that the session has not stored yet', async ({ onTestFinished }) => {
   const { ben, room, post, ends } = await setUp();

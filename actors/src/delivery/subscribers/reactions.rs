@@ -153,7 +153,8 @@ impl Subscribers {
                     }
                 }
                 Some(Held::Members(buffer)) => {
-                    if buffer.tick() {
+                    let is_due = buffer.tick();
+                    if is_due {
                         entry.flush_held(room, &mut outgoing);
                     }
                 }
