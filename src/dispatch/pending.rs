@@ -50,7 +50,7 @@ impl Dispatcher {
         }
         match queue.batches.back_mut() {
             Some((_, batch)) if batch.len() + events.len() <= BATCH_EVENTS => batch.append(events),
-            _ => queue.batches.push_back((Instant::now(), events.drain(..).collect())),
+            _ => queue.batches.push_back((Instant::now(), std::mem::take(events))),
         }
         let is_stalled = queue.batches.len() > BATCHES_MAX;
         let has_task = std::mem::replace(&mut queue.has_task, true);
