@@ -81,6 +81,7 @@ impl Membership {
     pub async fn start(storage: RaftStorage, config: Config, mesh: Arc<Mesh>) -> Result<Self, Error> {
         let RaftStorage { mut stored, writer, writer_task } = storage;
         let identity = stored.identity.expect("the identity must be saved before membership starts");
+        stored.forget_leadership(identity.node);
         let log = LogStore::new(&mut stored, writer.clone());
         log.verify()?;
         let machine = StateMachine::new(&mut stored, writer)?;

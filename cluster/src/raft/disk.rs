@@ -6,6 +6,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use openraft::EntryPayload;
 use redb::{Database, DatabaseError, Durability, ReadableDatabase, ReadableTable, TableDefinition};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -34,6 +35,22 @@ pub struct Stored {
     /// Each entry with its encoded size in bytes.
     pub entries: BTreeMap<u64, (Entry, usize)>,
     pub snapshot: Option<(SnapshotMeta, Vec<u8>)>,
+}
+
+impl Stored {
+    /// Makes a former leader win a new term, unless it is the only voter. openraft would resume the old term, in which a leader whose disk
+    /// was rolled back would reuse the IDs of entries that its followers hold.
+    pub(crate) fn forget_leadership(&mut self, node: NodeId) {
+        let logged = self.entries.values().rev().find_map(|(entry, _)| match &entry.payload {
+            EntryPayload::Membership(membership) => Some(membership),
+            _ => None,
+        });
+        let membership = logged.or(self.snapshot.as_ref().map(|(meta, _)| meta.last_membership.membership()));
+        let has_other_voters = membership.is_some_and(|membership| membership.voter_ids().any(|voter| voter != node.0));
+        if let Some(vote) = self.vote.as_mut().filter(|vote| has_other_voters && vote.leader_id.node_id == node.0) {
+            vote.committed = false;
+        }
+    }
 }
 
 #[derive(Debug)]
