@@ -74,7 +74,9 @@ go_back() {
     trap '' HUP INT TERM PIPE
     docker compose stop $nodes || true
     cat "$previous" > .env
-    docker compose up -d --no-build $running
+    docker compose up -d --no-build --wait --wait-timeout 600 $running ||
+        fail "the nodes start with neither the restored nor the previous data. .env names the previous data, which is intact. \
+Undo any recent change of the settings, and run: docker compose up -d --wait"
     fail "the restored nodes did not start, so the previous data is served again"
 }
 trap 'echo "$0: .env names the restored data, but the nodes did not start; see their logs" >&2' EXIT

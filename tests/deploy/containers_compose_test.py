@@ -96,6 +96,9 @@ class Compose(launch.WithLogs):
 
         override = self.override("node", command=["${HUBBUB_NODE_DATA_DIR:+cannot-}serve"])
         self.assertIn("the previous data is served again", self.shell.refusal(f"./restore.sh node {archive}"))
+        chat.expect_whole()
+        self.override("node", ports=["127.0.0.1:8080:9090"])
+        self.assertIn("neither the restored nor the previous data", self.shell.refusal(f"./restore.sh node {archive}"))
         override.unlink()
         self.shell.run("docker compose up -d --wait")
         chat.expect_whole()
