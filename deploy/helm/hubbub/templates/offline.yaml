@@ -9,7 +9,7 @@
 {{- $args := concat (list "restore" .Values.restore.from) (ternary (list "--to-store") list $isShared) (.Values.restore.args | default list) }}
 {{- $job = dict "role" "restore" "name" (print $name "-restore") "args" $args "claim" $firstClaim }}
 {{- if .Release.IsUpgrade }}{{ fail "restore.from applies only to `helm install`; to start the nodes, add --set restore.from=" }}{{ end }}
-# The first node's volume, which the StatefulSet takes over. The installation fails if an old one still exists.
+# The first node's volume, which the StatefulSet takes over. The job fails if an old one still holds data.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
