@@ -175,7 +175,8 @@ internal class Session(
 
     /** Returns the delay before the room's next fetch, and the failure if there was one. */
     private suspend fun readHistory(socket: Socket, fetch: Fetch): Pair<Long, HubbubException?> {
-        val body = fields("room" to fetch.room.id, "after" to fetch.after, "before" to fetch.before, "limit" to fetch.limit, "totals" to true)
+        val room = fetch.room.id
+        val body = fields("room" to room, "after" to fetch.after, "before" to fetch.before, "limit" to fetch.limit, "totals" to true)
         return socket.call("history", body) { response ->
             val error = response.exceptionOrNull() as HubbubException?
             if (error != null) return@call delivery.failed(fetch, error) to error
