@@ -26,7 +26,7 @@ public class History {
         messages.react(room, posted.getSeq(), "👍", null, null);
         rooms.kick(room, peer, null, null);
 
-        for (Event event : messages.messages(room, null, 0L, null, null, null, null, null, null).getEvents()) {
+        for (Event event : messages.messages(room, null, 0L, null, null, null, null, null, null, null).getEvents()) {
             out.println(event.getSeq() + " " + event.getAt() + " " + describe(event.getBody().getActualInstance()));
         }
     }

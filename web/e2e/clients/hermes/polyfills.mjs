@@ -31,3 +31,10 @@ class XMLHttpRequest {
 }
 
 Object.assign(globalThis, { AbortController, AbortSignal, XMLHttpRequest });
+
+// React Native has a console, and its `AbortSignal` calls `assert` when it has listeners. Hermes alone has none.
+globalThis.console ??= {
+  assert(holds, message) {
+    if (!holds) throw new Error(message);
+  },
+};
