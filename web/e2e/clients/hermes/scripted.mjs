@@ -12,7 +12,7 @@ const tokens = { user: ME, login: 'login', access: globalThis.ACCESS_TOKEN, refr
 const responses = {
   '/v1/auth/login': () => tokens,
   '/v1/auth/refresh': () => tokens,
-  [`/v1/rooms/room/messages?limit=2&compact=true&level=${LEVEL}`]: () => server.page({ room: 'room', limit: 2 }),
+  [`/v1/rooms/room/messages?limit=2&totals=true&compact=true&level=${LEVEL}`]: () => server.page({ room: 'room', limit: 2 }),
 };
 
 globalThis.WebSocket = function () {
