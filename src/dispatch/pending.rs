@@ -65,7 +65,7 @@ impl Dispatcher {
 
     async fn dispatch_pending(self: Arc<Self>, worker: usize) {
         loop {
-            // A panic has been logged, and its requests are answered by their responders. The later ones must still be dispatched.
+            // A panic has been logged, and the clients of its batch time out and retry. Later batches must still be dispatched.
             let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| self.dispatch_oldest(worker)));
             if self.finish_if_empty(worker) {
                 return;

@@ -1,8 +1,7 @@
 //! Caches history pages, their encodings, views and read permissions.
 //!
-//! Entries are keyed by room and head. The next event changes the key, and old entries are
-//! evicted. Only membership stays valid longer, until a member is removed. Concurrent requests for an
-//! entry share one read.
+//! Entries are keyed by room and head. The next event changes the key, and old entries are evicted. Only membership stays valid longer,
+//! until a member is removed. Concurrent requests for an entry share one read.
 //!
 //! Only a redaction changes a page without an event. It invalidates the pages of its own node. For the other nodes, a page with text that
 //! an erasure could remove expires quickly, and is never put in the shared cache.

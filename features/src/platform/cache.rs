@@ -241,7 +241,7 @@ impl<S: Source> Cache<S> {
                 return;
             }
         }
-        // This also discards a first load that is under way.
+        // This also discards a first load that is in progress.
         self.entries.remove(&key);
     }
 
