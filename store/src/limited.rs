@@ -17,7 +17,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use metrics::{Counter, Gauge, counter, gauge};
+use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use schema::SlotId;
 use schema::record::{Key, Table, Watermark};
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -53,6 +53,7 @@ pub struct LimitedRecords {
     prober: NodeMutex<JoinSet<()>>,
     timed_out: Counter,
     rejected: Counter,
+    read_seconds: Histogram,
 }
 
 impl LimitedRecords {
@@ -77,12 +78,24 @@ impl LimitedRecords {
             prober: NodeMutex::default(),
             timed_out: counter!(description: "Store calls that timed out.", "hubbub_store_calls_late_total"),
             rejected: counter!(description: "Store calls rejected by the circuit breaker.", "hubbub_store_calls_refused_total"),
+            read_seconds: histogram!(
+                description: "Read latency as a node sees it, including queueing and the network.",
+                "hubbub_store_read_call_seconds"
+            ),
         }
     }
 
     /// Returns an error message while the circuit breaker is open.
     pub fn check(&self) -> Result<(), String> {
         if self.circuit.is_open() { Err(PAUSED.into()) } else { Ok(()) }
+    }
+
+    async fn read<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        // The breaker's immediate refusals would make an unreachable store look fast.
+        let started = (!self.circuit.is_open()).then(Instant::now);
+        let result = self.run(call).await;
+        started.into_iter().for_each(|started| self.read_seconds.record(started.elapsed()));
+        result
     }
 
     async fn run<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
@@ -211,13 +224,13 @@ impl Circuit {
 
 impl Records for LimitedRecords {
     fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
-        Box::pin(self.run(self.records.get(key)))
+        Box::pin(self.read(self.records.get(key)))
     }
     fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
-        Box::pin(self.run(self.records.scan(range)))
+        Box::pin(self.read(self.records.scan(range)))
     }
     fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
-        Box::pin(self.run(self.records.scan_all(ranges)))
+        Box::pin(self.read(self.records.scan_all(ranges)))
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         self.records.partitions(after, limit)

@@ -9,6 +9,7 @@ mod budget;
 mod certificates;
 mod coalesce;
 pub mod decode;
+mod deliveries;
 pub mod fallback;
 pub mod frame;
 pub mod handshake;

@@ -19,6 +19,8 @@ pub(crate) struct WorkerMetrics {
     pub rate_limited: Counter,
     pub unanswered_dropped: Counter,
     pub bad_requests: Counter,
+    /// `ok`, `refused` and `failed`.
+    pub requests: [Counter; 3],
     pub reading_paused: Counter,
     pub rooms: Gauge,
     pub viewers: Gauge,
@@ -77,6 +79,12 @@ impl WorkerMetrics {
                 "hubbub_edge_unanswered_dropped_total", "lot" => worker.clone()
             ),
             bad_requests: counter!(description: "Malformed client requests.", "hubbub_edge_bad_requests_total", "lot" => worker.clone()),
+            requests: ["ok", "refused", "failed"].map(|outcome| {
+                counter!(
+                    description: "Answered WebSocket and HTTP fallback requests, including `hello`. `failed` covers `busy`, `unavailable` and `internal`.",
+                    "hubbub_edge_requests_total", "outcome" => outcome
+                )
+            }),
             reading_paused: counter!(
                 description: "Times reading paused because a client had too many requests in flight.",
                 "hubbub_edge_reading_paused_total", "lot" => worker.clone()
@@ -100,7 +108,7 @@ impl WorkerMetrics {
                 description: "Duration of one I/O worker loop iteration. High when the worker is overloaded.",
                 "hubbub_edge_turn_seconds"
             ),
-            delivery_seconds: histogram!(description: "Delivery latency from the room to client sockets.", "hubbub_edge_delivery_seconds"),
+            delivery_seconds: histogram!(description: "Delivery latency from the room to client sockets. Each event counts once for each connection that gets it.", "hubbub_edge_delivery_seconds"),
             closes: CloseCode::ALL.iter().map(|code| (code.number(), closes(code.number()))).collect(),
             closes_other: counter!("hubbub_edge_closes_total", "code" => "none"),
         }

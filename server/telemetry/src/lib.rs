@@ -2,6 +2,7 @@
 
 mod exposition;
 pub mod health;
+mod histograms;
 pub mod logs;
 pub mod memory;
 pub mod metrics;

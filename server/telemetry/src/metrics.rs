@@ -2,8 +2,9 @@
 
 use std::time::{Duration, SystemTime};
 
+use anyhow::anyhow;
 use metrics::{gauge, histogram};
-use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
+use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_process::Collector;
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
@@ -11,29 +12,30 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::exposition::set_value;
+use super::histograms::{Histograms, SplitRecorder};
 use super::{VERSION, sums};
 
 static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
+static HISTOGRAMS: Histograms = Histograms::new();
 
-/// Without upkeep, histograms grow without limit.
+/// Without upkeep or scrapes, the exporter's pending descriptions grow without limit.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 const LAG_PROBE_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_LAG_PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// The runtime is idle while its threads together work for less than one part in this many of the time.
 const IDLE_DIVISOR: u32 = 100;
 
-const SECONDS: &[f64] =
-    &[0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
-const SIZES: &[f64] = &[1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 1024.0, 4096.0, 16384.0, 65536.0, 1_048_576.0];
-
-/// Must be called before any metric is used, because earlier handles record nothing. Later calls return the same recorder.
-pub fn install() -> Result<PrometheusHandle, BuildError> {
+/// Must be called before any metric is used, because earlier handles record nothing. Later calls return the same handle,
+/// which renders counters and gauges; `page` adds the histograms.
+pub fn install() -> anyhow::Result<PrometheusHandle> {
     let mut installed = HANDLE.lock();
     if let Some(handle) = &*installed {
         return Ok(handle.clone());
     }
-    let builder = PrometheusBuilder::new().set_buckets_for_metric(Matcher::Suffix("_seconds".into()), SECONDS)?.set_buckets(SIZES)?;
-    let handle = installed.insert(builder.install_recorder()?).clone();
+    let exporter = PrometheusBuilder::new().build_recorder();
+    let handle = exporter.handle();
+    metrics::set_global_recorder(SplitRecorder { histograms: &HISTOGRAMS, exporter }).map_err(|error| anyhow!("{error}"))?;
+    *installed = Some(handle.clone());
     Collector::default().describe();
     gauge!(description: "Always 1, labelled with the version.", "hubbub_build_info", "version" => VERSION).set(1.0);
     Ok(handle)
@@ -51,6 +53,7 @@ pub fn refresh() {
 pub fn page(handle: &PrometheusHandle) -> String {
     refresh();
     let mut page = handle.render();
+    page.push_str(&HISTOGRAMS.to_string());
     // The recorder's counters are integers, and whole seconds would turn a CPU chart into steps.
     set_value(&mut page, "process_cpu_seconds_total", cpu_seconds());
     page

@@ -13,6 +13,7 @@ use schema::{EventBody, RoomId, ServerEvent};
 
 use super::feed::Feed;
 use super::messages::opcode;
+use crate::deliveries::{Deliveries, WrittenDeliveries};
 use crate::frame::{frame_bytes, write_frame, write_head};
 use crate::outbox::{Chunk, Class, Pull};
 
@@ -50,6 +51,10 @@ pub(super) struct FrameBatch {
     pub kind: Kind,
     /// The batch has waited for a large room's tick, and is not held back again.
     pub has_waited: Cell<bool>,
+    /// What the batch delivers to one connection.
+    pub deliveries: Deliveries,
+    /// The connections that got the batch since `count_deliveries`, other than in a held write.
+    pub recipients: Cell<usize>,
     /// The connections that a batch of room events is for. `None` means all.
     feed: Option<Feed>,
     /// As JSON and as MessagePack.
@@ -75,7 +80,23 @@ impl FrameBatch {
     }
     fn for_feed(events: Vec<EncodedEvent>, kind: Kind, feed: Option<Feed>) -> Rc<Self> {
         let level = events.iter().map(EncodedEvent::level).fold(1, u16::max);
-        Rc::new(Self { events, level, kind, has_waited: Cell::new(false), feed, bytes: Default::default(), older_bytes: OnceCell::new() })
+        let deliveries = match kind {
+            Kind::Chunk(Class::Durable { .. }) => {
+                events.iter().map(|frame| deliveries_of(frame, 1)).fold(Deliveries::NONE, Deliveries::merge)
+            }
+            _ => Deliveries::NONE,
+        };
+        Rc::new(Self {
+            events,
+            level,
+            kind,
+            has_waited: Cell::new(false),
+            deliveries,
+            recipients: Cell::new(0),
+            feed,
+            bytes: Default::default(),
+            older_bytes: OnceCell::new(),
+        })
     }
     pub fn one(event: EncodedEvent, kind: Kind) -> Rc<Self> {
         Self::many(vec![event], kind)
@@ -86,7 +107,17 @@ impl FrameBatch {
     /// Wraps an already encoded frame, which is the same in both formats.
     pub fn frame(bytes: Bytes, kind: Kind) -> Rc<Self> {
         let bytes = [bytes.clone().into(), bytes.into()];
-        Rc::new(Self { events: Vec::new(), level: 1, kind, has_waited: Cell::new(false), feed: None, bytes, older_bytes: OnceCell::new() })
+        Rc::new(Self {
+            events: Vec::new(),
+            level: 1,
+            kind,
+            has_waited: Cell::new(false),
+            deliveries: Deliveries::NONE,
+            recipients: Cell::new(0),
+            feed: None,
+            bytes,
+            older_bytes: OnceCell::new(),
+        })
     }
 
     /// Splits events into batches of about `bytes_max`.
@@ -117,9 +148,12 @@ impl FrameBatch {
         self.feed.is_none_or(|own| own == feed)
     }
 
-    /// When the room accepted the first event, in Unix milliseconds.
-    pub(crate) fn accepted_ms(&self) -> Option<u64> {
-        Some(self.events.first()?.events().first()?.at)
+    /// Moves the recipients to `written`. Each frame has its own age, because a tick's frames have waited for different times.
+    pub(crate) fn count_deliveries(&self, written: &mut WrittenDeliveries) {
+        let recipients = self.recipients.take();
+        if recipients > 0 && self.deliveries.count > 0 {
+            self.events.iter().for_each(|frame| written.add(deliveries_of(frame, recipients)));
+        }
     }
 
     fn must_split(&self, level: u8) -> bool {
@@ -157,6 +191,11 @@ impl FrameBatch {
         let class = if let Kind::Chunk(class) = self.kind { class } else { Class::Direct };
         Chunk { bytes: self.bytes(format, level).clone(), frames: self.frames(level), class }
     }
+}
+
+fn deliveries_of(frame: &EncodedEvent, recipients: usize) -> Deliveries {
+    let events = frame.events();
+    events.first().map_or(Deliveries::NONE, |first| Deliveries { count: events.len() * recipients, accepted_ms: first.at })
 }
 
 /// Builds the response to request `id`. Only the envelope is encoded per request; the cached page is copied.

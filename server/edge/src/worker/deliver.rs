@@ -46,6 +46,7 @@ impl IoWorker {
                     }
                 }
             }
+            delivery.batches.iter().for_each(|batch| batch.count_deliveries(&mut self.written));
             if self.delivery.pairs.is_empty() {
                 delivery.clear();
                 self.delivery = delivery;
@@ -61,6 +62,7 @@ impl IoWorker {
         }
         self.release_held(index);
         let Some(entry) = self.slab.get(index) else { return Ok(()) };
+        batches.clone().for_each(|batch| batch.recipients.set(batch.recipients.get() + 1));
         if entry.outbox.is_some() || batches.clone().any(|batch| matches!(batch.kind, Kind::Pull(_))) {
             return self.queue(index, batches);
         }

@@ -25,8 +25,6 @@ pub(super) struct FanOut {
     pub ephemerals: Vec<Ephemeral>,
     /// The member who leaves the room after these events.
     pub removed: Option<UserId>,
-    /// When the room accepted the oldest event, in Unix milliseconds.
-    pub at_ms: Option<u64>,
     /// The positions in the room's list that remain, from the first slice on. Later subscribers start after these events.
     pub remaining: Option<Range<usize>>,
     /// Whether the fan-out runs in the background. If so, each slice also gets the room's held events, which directly follow these.
@@ -38,11 +36,11 @@ impl IoWorker {
     /// connections switch to pull mode instead (see `outbox`).
     pub(super) fn accept_events(&mut self, room: RoomId, events: Vec<EncodedEvent>, removed: Option<UserId>) -> Option<FanOut> {
         let number = self.rooms.number(room)?;
-        let first = events.iter().find_map(|event| event.events().first()).map(|event| (event.seq, event.at));
+        let first_seq = events.iter().find_map(|event| event.events().first()).map(|event| event.seq);
         let head = &mut self.rooms.at(number).head;
         let previous_head = std::mem::replace(head, last_seq(&events).unwrap_or(0).max(*head));
         let pull = Pull { room: number, head: *head, open: false };
-        if previous_head > 0 && first.is_some_and(|(seq, _)| seq > previous_head + 1) {
+        if previous_head > 0 && first_seq.is_some_and(|seq| seq > previous_head + 1) {
             self.discard_held_events(room);
             return Some(FanOut { room, batches: vec![FrameBatch::pull(pull)], removed, ..FanOut::default() });
         }
@@ -53,8 +51,7 @@ impl IoWorker {
         }
         self.record_write(room, number);
         let batches = self.build_batches(number, events);
-        let at_ms = first.map(|(_, at)| at);
-        Some(FanOut { room, batches, removed, at_ms, ..FanOut::default() })
+        Some(FanOut { room, batches, removed, ..FanOut::default() })
     }
 
     /// Groups the room's events into batches of one buffer each. `number` is the room's worker-local number. If the feeds differ, each
@@ -92,18 +89,13 @@ impl IoWorker {
         let slice = remaining.start..remaining.end.min(remaining.start + *budget);
         (remaining.start, *budget) = (slice.end, *budget - slice.len());
         let is_complete = remaining.start == remaining.end;
-        let mut is_oldest_needed = false;
-        let mut is_oldest_skipped = false;
         for &subscriber in &members[slice.clone()] {
             let index = subscriber.index();
             if !self.slab.at(index).accepts_events() {
                 continue;
             }
-            let late = fan_out.late.get(&index);
-            is_oldest_needed |= late.is_none();
-            is_oldest_skipped |= late.is_some();
             let feed = Feed::of(subscriber, self.slab.at(index).level);
-            match late {
+            match fan_out.late.get(&index) {
                 None => self.delivery.add_feed_recipient(index, feed, &durable),
                 Some(batches) => self.delivery.send_feed(index, feed, batches),
             }
@@ -115,10 +107,6 @@ impl IoWorker {
         }
         if fan_out.is_in_background {
             self.send_held_events_to_slice(fan_out.room, number, slice);
-        }
-        // The later slices of a tick got its oldest event with the previous fan-out.
-        if is_complete || (is_oldest_skipped && !is_oldest_needed) {
-            self.delivered_event_times.extend(fan_out.at_ms.take());
         }
         if is_complete {
             fan_out.removed.into_iter().for_each(|user| self.remove_member(fan_out.room, user));

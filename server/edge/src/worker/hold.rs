@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::IoWorker;
 use super::batch::{FrameBatch, Kind};
 use super::deliver::{is_tls_flushed, is_transient, transmit};
+use crate::deliveries::Deliveries;
 use crate::outbox::{Chunk, Class};
 use crate::slab::Phase;
 
@@ -41,9 +42,10 @@ impl IoWorker {
         if self.held.bytes_of(index) + bytes > limits.coalesce_bytes_max.min(limits.outbox_bytes_max / OUTBOX_SHARE) {
             return false;
         }
-        let accepted_ms = batches.clone().filter_map(FrameBatch::accepted_ms).min();
-        let age_us = accepted_ms.map_or(0, |at_ms| self.wall_ms.saturating_sub(at_ms).saturating_mul(1_000));
-        let buffer = self.held.buffer(index, self.now_us.saturating_sub(age_us.min(self.write_delay_us * AGE_PERCENT_MAX / 100)));
+        let deliveries = batches.clone().map(|batch| batch.deliveries).fold(Deliveries::NONE, Deliveries::merge);
+        let age_us = self.wall_ms.saturating_sub(deliveries.accepted_ms).saturating_mul(1_000);
+        let since_us = self.now_us.saturating_sub(age_us.min(self.write_delay_us * AGE_PERCENT_MAX / 100));
+        let buffer = self.held.buffer(index, since_us, deliveries);
         for batch in batches {
             buffer.extend_from_slice(batch.bytes(entry.format, entry.level));
             self.tally.frames_out += u64::from(batch.frames(entry.level));
@@ -55,9 +57,9 @@ impl IoWorker {
     pub(super) fn write_due(&mut self, budget: usize) {
         let since_us = self.now_us.saturating_sub(self.write_delay_us);
         for _ in 0..budget {
-            let Some((index, bytes)) = self.held.pop(since_us) else { break };
+            let Some((index, bytes, deliveries)) = self.held.pop(since_us) else { break };
             self.backlog.work += 1;
-            self.write_held(index, bytes);
+            self.write_held(index, bytes, deliveries);
         }
         if self.write_delay_us == 0 {
             self.held.shrink();
@@ -66,16 +68,16 @@ impl IoWorker {
 
     /// Writes the connection's held output now, because other output follows it.
     pub(super) fn release_held(&mut self, index: u32) {
-        let bytes = self.held.take(index);
-        if !bytes.is_empty() {
-            self.write_held(index, bytes);
+        if let Some((bytes, deliveries)) = self.held.take(index) {
+            self.write_held(index, bytes, deliveries);
         }
     }
 
-    fn write_held(&mut self, index: u32, bytes: Vec<u8>) {
+    fn write_held(&mut self, index: u32, bytes: Vec<u8>, deliveries: Deliveries) {
         let Some(entry) = self.slab.get(index) else { return };
         debug_assert!(entry.outbox.is_none(), "held output precedes an outbox");
         self.tally.writes += 1;
+        self.written.add(deliveries);
         let written = match transmit(entry, &[IoSlice::new(&bytes)]) {
             Ok(written) => written,
             Err(error) if is_transient(&error) => 0,

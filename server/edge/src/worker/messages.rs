@@ -143,6 +143,11 @@ impl IoWorker {
 
     /// Sends an event from the worker itself to one connection.
     pub(super) fn send_event(&mut self, index: u32, event: &ServerEvent) {
+        if let ServerEvent::Error(refusal) = event
+            && refusal.id != 0
+        {
+            self.tally.count_request(Some(refusal.code));
+        }
         let frame = encode_frame(self.slab.at(index).format, event);
         self.send_frame(index, frame.into());
     }

@@ -41,9 +41,10 @@ use std::time::{Duration, Instant};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use mio::unix::SourceFd;
 use mio::{Events, Interest, Poll, Token};
-use schema::{CloseCode, ConnectionId, RoomId};
+use schema::{CloseCode, ConnectionId, ErrorCode, RoomId};
 
 use super::coalesce::HeldWrites;
+use super::deliveries::{Deliveries, WrittenDeliveries};
 use super::heartbeat::{Tick, Timer, Wheel};
 use super::leases::Leases;
 use super::load::Load;
@@ -126,8 +127,7 @@ pub(super) struct IoWorker {
     /// Timers that have fired and are not checked yet.
     due: Vec<Timer>,
     tally: Tally,
-    /// For each batch delivered in this iteration, when the room accepted its oldest event, in Unix milliseconds.
-    delivered_event_times: Vec<u64>,
+    written: WrittenDeliveries,
     metrics: WorkerMetrics,
 }
 
@@ -141,8 +141,22 @@ struct Tally {
     writes: u64,
     ephemerals_dropped: u64,
     behind: u64,
+    /// In the order of `WorkerMetrics::requests`.
+    requests: [u64; 3],
     outbox_bytes: usize,
     outbox_frames: usize,
+}
+
+impl Tally {
+    /// Counts a client's request when it is answered.
+    fn count_request(&mut self, error: Option<ErrorCode>) {
+        let outcome = match error {
+            None => 0,
+            Some(ErrorCode::Busy | ErrorCode::Unavailable | ErrorCode::Internal) => 2,
+            Some(_) => 1,
+        };
+        self.requests[outcome] += 1;
+    }
 }
 
 impl IoWorker {
@@ -188,7 +202,7 @@ impl IoWorker {
             recent_rooms: HashMap::new(),
             due: Vec::new(),
             tally: Tally::default(),
-            delivered_event_times: Vec::new(),
+            written: WrittenDeliveries::default(),
             metrics: WorkerMetrics::new(worker_index),
         }
     }
@@ -336,16 +350,15 @@ impl IoWorker {
         outbox::OutboxLimits { bytes_max: self.shared.limits.outbox_bytes_max, frames_max: self.shared.limits.outbox_frames_max }
     }
 
-    /// Records the latency from the room to the socket write, in which a held write counts with the longest wait. Clock skew between nodes
-    /// may exceed that latency.
+    /// Records the latency from the room to the socket write. A held write is recorded when it is made, and output for a slow client when it
+    /// enters the outbox. Clock skew between nodes may exceed that latency.
     fn record_delivery_latency(&mut self) {
-        if self.delivered_event_times.is_empty() {
+        if self.written.is_empty() {
             return;
         }
         let now_ms = actors::now_ms();
-        let held = Duration::from_micros(self.held.oldest_us().map_or(0, |since_us| self.now_us - since_us));
-        for at_ms in self.delivered_event_times.drain(..) {
-            self.metrics.delivery_seconds.record(Duration::from_millis(now_ms.saturating_sub(at_ms)).max(held));
+        for Deliveries { count, accepted_ms } in self.written.drain() {
+            self.metrics.delivery_seconds.record_many(Duration::from_millis(now_ms.saturating_sub(accepted_ms)), count);
         }
     }
 
@@ -363,6 +376,7 @@ impl IoWorker {
         add(&self.metrics.writes, &mut tally.writes);
         add(&self.metrics.ephemerals_dropped, &mut tally.ephemerals_dropped);
         add(&self.metrics.behind, &mut tally.behind);
+        self.metrics.requests.iter().zip(&mut tally.requests).for_each(|(counter, count)| add(counter, count));
         self.metrics.write_delay_seconds.set(self.write_delay_us as f64 / 1e6);
         self.metrics.connections.set(self.slab.occupied());
         self.metrics.rooms.set(self.rooms.count() as f64);

@@ -200,7 +200,6 @@ impl IoWorker {
         let mut suffix =
             |skip: usize| suffixes.entry(skip).or_insert_with(|| self.build_batches(number, events[skip..].to_vec()).into()).clone();
         let late = skipped.into_iter().filter(|(_, skip)| *skip > 0).map(|(index, skip)| (index, suffix(skip))).collect();
-        let at_ms = events.iter().find_map(|event| event.events().first()).map(|event| event.at);
-        Some(FanOut { room, batches: self.build_batches(number, events), late, ephemerals, at_ms, ..FanOut::default() })
+        Some(FanOut { room, batches: self.build_batches(number, events), late, ephemerals, ..FanOut::default() })
     }
 }

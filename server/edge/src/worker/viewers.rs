@@ -140,7 +140,7 @@ impl IoWorker {
             return;
         }
         self.delivery.send(index, FrameBatch::many(frames, Kind::Chunk(Class::Direct)));
-        self.on_response(index);
+        self.on_response(index, None);
         // Queuing the pending output may itself switch the room to pull mode.
         self.flush_writes();
         if let (Some(number), Some(outbox)) = (self.rooms.number(room), &mut self.slab.at(index).outbox) {

@@ -6,7 +6,7 @@ use actors::history::EncodedPage;
 use actors::trace::WriteTrace;
 use actors::worker_queue::{Drain, EncodedEvent, ViewerCommand, WorkerCommand};
 use schema::hash::FastMap;
-use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
+use schema::{CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 
 use super::IoWorker;
 use super::batch::{FrameBatch, Kind, PageEnd, page_frame};
@@ -200,6 +200,11 @@ impl IoWorker {
             WorkerCommand::Send { connection, event } => {
                 if let Some(index) = self.slab.find(connection) {
                     self.send_encoded(index, event);
+                } else if let ServerEvent::Error(refusal) = event.event()
+                    && refusal.id != 0
+                {
+                    // The client gave up first. The failure still counts, or an outage that makes clients reconnect would be hidden.
+                    self.tally.count_request(Some(refusal.code));
                 }
             }
             WorkerCommand::Page { connection, id, page } => {
@@ -254,6 +259,7 @@ impl IoWorker {
         self.slab.at(index).phase = Phase::Live;
         self.shared.live_connections.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         self.release_unauthenticated(index);
+        self.tally.count_request(None);
         self.delivery.send(index, FrameBatch::many(response, Kind::InitialSync));
         self.resume_reading(index);
         self.schedule_next_check(index);
@@ -274,9 +280,13 @@ impl IoWorker {
             | ServerEvent::Viewers(_) => (false, Kind::Chunk(Class::Ephemeral)),
             _ => (false, Kind::Chunk(Class::Direct)),
         };
+        let error = if let ServerEvent::Error(refusal) = event.event() { Some(refusal.code) } else { None };
         self.delivery.send(index, FrameBatch::one(event, kind));
         if is_response {
-            self.on_response(index);
+            self.on_response(index, error);
+        } else if error.is_some() && self.slab.at(index).phase == Phase::Syncing {
+            // The error answers `hello`, which has no ID.
+            self.tally.count_request(error);
         }
     }
 
@@ -289,11 +299,12 @@ impl IoWorker {
         let kind = Kind::Page { id, end: number.map(|room| PageEnd { room, to: page.to, head: page.head }) };
         let frame = page_frame(id, page, self.slab.at(index).level);
         self.delivery.send(index, FrameBatch::frame(frame, kind));
-        self.on_response(index);
+        self.on_response(index, None);
     }
 
-    /// Releases a request's in-flight permit.
-    pub(super) fn on_response(&mut self, index: u32) {
+    /// Counts the request, and releases its in-flight permit.
+    pub(super) fn on_response(&mut self, index: u32, error: Option<ErrorCode>) {
+        self.tally.count_request(error);
         let entry = self.slab.at(index);
         if entry.in_flight == 0 {
             return;
