@@ -6,6 +6,7 @@
 mod attention;
 mod backlog;
 mod hellos;
+mod panics;
 mod pending;
 mod renew;
 mod resume;
@@ -116,10 +117,11 @@ pub(crate) fn event_sink(
 }
 
 impl Dispatcher {
-    /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.
+    /// Consecutive ordered requests are submitted together, so that a room appends them as one batch. After a panic, `events` holds those
+    /// whose dispatch had not begun.
     fn dispatch_batch(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
         let mut submissions = Vec::with_capacity(events.len());
-        for event in events.drain(..) {
+        while let Some(event) = events.pop_front() {
             let unordered = match event {
                 WorkerEvent::Event { connection, user, format, event } => match event.into_room_request() {
                     Ok((header, command)) => {
@@ -131,10 +133,16 @@ impl Dispatcher {
                 },
                 event => event,
             };
-            self.submit(&mut submissions);
-            self.dispatch_unordered(unordered);
+            if submissions.is_empty() {
+                self.dispatch_unordered(unordered);
+            } else {
+                events.push_front(unordered);
+                self.submit(&mut submissions);
+            }
         }
-        self.submit(&mut submissions);
+        if !submissions.is_empty() {
+            self.submit(&mut submissions);
+        }
     }
 
     /// The responses arrive through the worker's `WorkerQueue`.

@@ -7,11 +7,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use actors::worker_queue::WorkerCommand;
 use hubbub_edge::WorkerEvent;
 use parking_lot::Mutex;
-use schema::ClientEvent;
+use schema::{ClientEvent, CloseCode, ConnectionId};
 
 use super::Dispatcher;
+use super::panics::PanicGuard;
 
 /// A batch grows to this size while it waits. Other tasks run between batches, among them those that send the responses.
 const BATCH_EVENTS: usize = 256;
@@ -22,7 +24,7 @@ const BATCHES_MAX: usize = 32;
 pub(super) struct PendingEvents {
     queue: Mutex<Queue>,
     /// Held from taking a batch until it is dispatched.
-    turn: Mutex<()>,
+    turn: Mutex<PanicGuard>,
 }
 
 #[derive(Default)]
@@ -46,7 +48,7 @@ impl Dispatcher {
         let mut queue = self.pending[worker].queue.lock();
         if !queue.has_task && events.iter().filter(|event| needs_runtime(event)).nth(1).is_none() {
             drop(queue);
-            return self.dispatch_batch(events);
+            return self.dispatch_guarded(&mut self.pending[worker].turn.lock(), events);
         }
         match queue.batches.back_mut() {
             Some((_, batch)) if batch.len() + events.len() <= BATCH_EVENTS => batch.append(events),
@@ -65,8 +67,7 @@ impl Dispatcher {
 
     async fn dispatch_pending(self: Arc<Self>, worker: usize) {
         loop {
-            // A panic has been logged, and the clients of its batch time out and retry. Later batches must still be dispatched.
-            let _ = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| self.dispatch_oldest(worker)));
+            self.dispatch_oldest(worker);
             if self.finish_if_empty(worker) {
                 return;
             }
@@ -76,10 +77,18 @@ impl Dispatcher {
 
     fn dispatch_oldest(self: &Arc<Self>, worker: usize) {
         let pending = &self.pending[worker];
-        let _turn = pending.turn.lock();
-        let Some((since, mut batch)) = pending.queue.lock().batches.pop_front() else { return };
+        let mut turn = pending.turn.lock();
+        let mut queue = pending.queue.lock();
+        let Some((since, mut batch)) = queue.batches.pop_front() else { return };
+        // Under the queue's lock, so that it cannot overwrite the reset by `finish_if_empty`.
         self.queues[worker].set_input_delay(since.elapsed());
-        self.dispatch_batch(&mut batch);
+        drop(queue);
+        self.dispatch_guarded(&mut turn, &mut batch);
+    }
+
+    fn dispatch_guarded(self: &Arc<Self>, guard: &mut PanicGuard, events: &mut VecDeque<WorkerEvent>) {
+        let close = |connection: ConnectionId| self.queue_for(connection).push(WorkerCommand::Close { connection, code: CloseCode::Busy });
+        guard.dispatch(events, |events| self.dispatch_batch(events), close);
     }
 
     fn finish_if_empty(&self, worker: usize) -> bool {
