@@ -78,11 +78,9 @@ impl Binaries {
 /// Builds the binaries with the profile of published packages.
 pub fn build_binaries() -> Result<Binaries> {
     doctor::require(&doctor::REQUIRED[..3])?;
-    for (package, kind, program) in
-        [("hubbub", "--bin", "hubbub"), ("hubbub", "--example", "echo"), ("hubbub-loadtest", "--bin", "hubbub-bench")]
-    {
+    for (package, program) in [("hubbub", "hubbub"), ("hubbub-loadtest", "hubbub-bench")] {
         let built = run::inherit(
-            run::cargo().args(["build", "--profile=dist", "--package", package, kind, program]).env("HUBBUB_EMBED_WEB", "none"),
+            run::cargo().args(["build", "--profile=dist", "--package", package, "--bin", program]).env("HUBBUB_EMBED_WEB", "none"),
         )?;
         ensure!(built, "cannot build {program}");
     }

@@ -47,8 +47,6 @@ pub struct ClusterSpec {
     pub clocks: bool,
     /// Configuration for every node, as `(section, key, value)`.
     pub keys: Vec<(String, String, String)>,
-    /// Each node's relative share of the slots, in start order. The default is 100, and a node with 0 gets no slots.
-    pub weights: Vec<u16>,
     /// The CPUs that the nodes and the store process are pinned to. With `None` they inherit the caller's affinity.
     pub cpus: Option<Vec<usize>>,
     /// The database to use instead of a store process, if one is configured.
@@ -191,9 +189,6 @@ impl LocalCluster {
         launch.environment.push(("HUBBUB_CLUSTER_CLIENT_ORIGIN", origin));
         keys.extend(self.store.lock().await.keys.clone());
         keys.push(("cluster", "listen", format!("\"{address}\"")));
-        if let Some(weight) = self.spec.weights.get(host - 1) {
-            keys.push(("cluster", "weight", weight.to_string()));
-        }
         if let Some(token) = token {
             keys.push(("cluster", "token", format!("\"{token}\"")));
         }

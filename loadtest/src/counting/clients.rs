@@ -28,16 +28,6 @@ pub(crate) struct Arrival {
     pub room: usize,
 }
 
-/// How the generator waits for a scheduled time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wait {
-    /// The most exact, and needs a core of its own.
-    Spin,
-    Exact,
-    /// The cheapest at high rates.
-    Millisecond,
-}
-
 pub struct Clients {
     pub ledger: Ledger,
     sockets: Sockets,
@@ -126,11 +116,11 @@ impl Clients {
     }
 
     /// Sends each post at its time after `start_us`, whether or not earlier ones were delivered. Returns after sending the last.
-    pub(crate) fn open_loop(&mut self, start_us: u64, arrivals: impl IntoIterator<Item = Arrival>, wait: Wait) -> Result<()> {
+    pub(crate) fn open_loop(&mut self, start_us: u64, arrivals: impl IntoIterator<Item = Arrival>) -> Result<()> {
         let mut next_read = Instant::now();
         for arrival in arrivals {
             let due_us = start_us + arrival.at.as_micros() as u64;
-            self.run_until(due_us, wait)?;
+            self.run_until(due_us)?;
             self.ledger.counts.send_delays.record(now_us() - due_us);
             self.post(arrival.room, 1, due_us)?;
             // A generator that is behind its schedule never waits, but must still read.
@@ -173,13 +163,9 @@ impl Clients {
     }
 
     /// Reads until `at_us`.
-    pub fn run_until(&mut self, at_us: u64, wait: Wait) -> Result<()> {
+    fn run_until(&mut self, at_us: u64) -> Result<()> {
         while let Some(delay_us @ 1..) = at_us.checked_sub(now_us()) {
-            self.step(match wait {
-                Wait::Spin => Duration::ZERO,
-                Wait::Exact => Duration::from_micros(delay_us),
-                Wait::Millisecond => Duration::from_millis(1),
-            })?;
+            self.step(Duration::from_micros(delay_us))?;
         }
         Ok(())
     }

@@ -17,8 +17,6 @@ pub struct Counts {
     /// Events that members missed and fetched.
     pub paged: u64,
     pub behind: u64,
-    /// All messages from the server.
-    pub messages: u64,
     /// The posts in all pages of history.
     pub page_posts: u64,
     /// From when a post was due, or from the retry that was accepted, to each live delivery.
@@ -45,7 +43,6 @@ impl Counts {
             sum.live += part.live;
             sum.paged += part.paged;
             sum.behind += part.behind;
-            sum.messages += part.messages;
             sum.page_posts += part.page_posts;
             sum.deliveries.merge(&part.deliveries);
             sum.completions.merge(&part.completions);

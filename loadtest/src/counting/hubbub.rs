@@ -64,12 +64,6 @@ pub(crate) fn write_post(out: &mut BytesMut, header: RequestHeader, text: &str) 
     frame::write_event(out, Format::Json, &request::frame(header, command));
 }
 
-pub(crate) fn write_react(out: &mut BytesMut, id: u32, room: RoomId, after: u64, target: u64, emoji: &str) {
-    let header = RequestHeader { id, room, cmid: schema::Cmid(uuid::Uuid::now_v7()), after, prev: None };
-    let command = RoomCommand::React { target, emoji: emoji.to_owned(), on: true };
-    frame::write_event(out, Format::Json, &request::frame(header, command));
-}
-
 /// Appends a request for the page that follows `after`, or for the last one.
 pub(crate) fn write_history(out: &mut BytesMut, id: u32, room: RoomId, after: Option<u64>, limit: u16) {
     let request = History { id, room, before: None, after, around: None, at: None, limit: Some(limit), totals: false };

@@ -60,8 +60,6 @@ pub struct Ledger {
     pub retry_window: usize,
     /// Bytes that are added to the text of each post.
     pub padding: usize,
-    /// Whether `counts.deliveries` includes the deliveries to members who post.
-    pub times_authors: bool,
     pub counts: Counts,
     pub rooms: Vec<Room>,
     pub members: Vec<Member>,
@@ -92,7 +90,6 @@ impl Ledger {
             policy: Policy::Strict,
             retry_window: IN_FLIGHT_MAX,
             padding: 0,
-            times_authors: true,
             counts: Counts::default(),
             rooms: adapter.rooms.iter().map(|_| Room::default()).collect(),
             members: Vec::new(),
@@ -194,7 +191,6 @@ impl Ledger {
     }
 
     pub(super) fn on_message(&mut self, member: usize, message: &[u8], decoder: &mut Decoder, out: &mut BytesMut) -> Result<()> {
-        self.counts.messages += 1;
         match (self.adapter.classify)(message) {
             Kind::Event(seq) if let Some((room, number)) = self.finder.find(message) => {
                 self.on_event(member, room, seq, Some(number), true)?
@@ -255,7 +251,6 @@ impl Ledger {
 
     /// `number` is `None` for an event that is not a post.
     fn on_event(&mut self, member: usize, room: usize, seq: Option<u64>, number: Option<u64>, is_live: bool) -> Result<()> {
-        let is_timed = is_live && (self.times_authors || !self.members[member].outbox.has_posted());
         let subscription = self.members[member].subscription(room)?;
         let next = subscription.position() + 1;
         let seq = seq.unwrap_or(next);
@@ -281,7 +276,7 @@ impl Ledger {
         let (due_us, is_complete) = self.rooms[room].on_delivery(number, subscription.received.count);
         subscription.received.add(number);
         let Some(latency_us) = due_us.map(|due_us| now_us().saturating_sub(due_us)) else { return Ok(()) };
-        if is_timed {
+        if is_live {
             self.counts.deliveries.record(latency_us);
         }
         if is_complete {

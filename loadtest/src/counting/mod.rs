@@ -20,7 +20,7 @@ pub mod text;
 mod timer;
 
 pub(crate) use clients::Arrival;
-pub use clients::{Clients, STALL_TIMEOUT, Wait};
+pub use clients::{Clients, STALL_TIMEOUT};
 pub use connection::{Connection, Input, Stop, Transport};
 pub use counts::Counts;
 pub use ledger::Policy;

@@ -50,10 +50,6 @@ impl Outbox {
         self.posts.is_empty()
     }
 
-    pub(crate) fn has_posted(&self) -> bool {
-        self.last_id > 0
-    }
-
     pub(crate) fn is_paused(&self) -> bool {
         self.paused_until_us.is_some()
     }

@@ -1,18 +1,14 @@
 //! Benchmarks of one node and of a cluster. Each creates its own users and rooms, counts every delivery and checks every sequence. A run
 //! that loses anything fails instead of reporting a result.
 
-mod big_room;
 mod cluster;
 mod database;
-mod fan_out;
 mod growth;
 mod history;
 mod idle;
-mod message;
 mod posts;
 mod progress;
 mod report;
-mod scenarios;
 mod slow_readers;
 
 use std::path::{Path, PathBuf};
@@ -31,19 +27,11 @@ use crate::cluster::Database;
 use crate::process::{self, Process};
 use crate::users::{self, TestUser};
 
-/// The 128-byte text of the messages that need no number.
-const TEXT: &str =
-    "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, goes back to sleep in the warm sun again";
-const _: () = assert!(TEXT.len() == 128);
-
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
     /// Server binary; it runs in a temporary directory
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
     pub server: PathBuf,
-    /// Echo server used as the latency baseline; defaults to the one in `examples` next to the server binary
-    #[arg(long, value_name = "FILE")]
-    pub echo: Option<PathBuf>,
     /// Duration of each timed benchmark
     #[arg(long, default_value_t = 10)]
     pub seconds: u64,
@@ -73,15 +61,12 @@ pub struct Options {
 }
 
 /// The single-node benchmarks, in run order.
-const SINGLE_NODE: [&str; 11] =
-    ["posts", "ack", "fan-out", "message", "history", "big-room", "slow-readers", "storm", "jitter", "idle", "idle-20"];
+const SINGLE_NODE: [&str; 5] = ["posts", "history", "slow-readers", "idle", "idle-20"];
 
 /// Returns all benchmarks: single-node, then cluster, then those that compare a node on a database with the database alone, and `growth`.
-pub(crate) fn benchmark_names() -> Vec<&'static str> {
+fn benchmark_names() -> Vec<&'static str> {
     [&SINGLE_NODE[..], &cluster::BENCHMARKS, &["database-room", "database-rooms", "database-copy", "growth"]].concat()
 }
-
-const BIG_ROOM_MEMBERS: usize = 10_000;
 
 /// Runs the selected benchmarks, each on a new node with empty data.
 pub async fn bench(options: &Options) -> Result<Report, Error> {
@@ -137,20 +122,14 @@ async fn run_benchmark(
     // Cost benchmarks pin the node to one CPU and the harness to another. The others give the node all CPUs explicitly, because a child
     // would inherit the harness's single CPU.
     let cpus = match name {
-        "fan-out" | "message" | "history" | "slow-readers" => vec![0],
+        "history" | "slow-readers" => vec![0],
         _ => (0..options.processors).collect(),
     };
-    let node = Process::start(&options.server, folder, &keys, Some(cpus.clone())).await?;
+    let node = Process::start(&options.server, folder, &keys, Some(cpus)).await?;
     let outcome = match name {
-        "posts" => measure_posts(&node, options, [Pace::Closed; 2]).await,
-        "ack" => measure_posts(&node, options, [20_000, 40_000].map(|posts_per_second| Pace::Open { posts_per_second })).await,
-        "fan-out" => fan_out::measure(&node, options.seconds).await,
-        "message" => message::measure(&node, &message::Echo::start(options, folder, &cpus)?, folder, options.seconds).await,
+        "posts" => measure_posts(&node, options.seconds).await,
         "history" => history::measure(&node, options.seconds).await,
-        "big-room" => big_room::measure(&node, BIG_ROOM_MEMBERS, files_max).await,
         "slow-readers" => slow_readers::measure(&node).await,
-        "storm" => return scenarios::storm(node).await,
-        "jitter" => return scenarios::jitter(node).await,
         "database-room" => database::one_room(&node, options).await,
         "database-rooms" => database::many_rooms(&node, options).await,
         "idle" => idle::measure(&node, options.connections, 1, files_max).await,
@@ -160,14 +139,13 @@ async fn run_benchmark(
 }
 
 /// Measures posts in one room and across 1,000 rooms.
-async fn measure_posts(node: &Process, options: &Options, paces: [Pace; 2]) -> Result<Vec<Measurement>, Error> {
+async fn measure_posts(node: &Process, seconds: u64) -> Result<Vec<Measurement>, Error> {
     let users = create_users(node, "poster", 50).await?;
     let one = create_groups(node, &users, &[vec![0, 1, 2, 3]]).await?;
     let many = create_pairs(node, &users, 1000).await?;
     let mut results = Vec::new();
-    let layouts = [("in one room", &users[..4], &one, paces[0]), ("over 1,000 rooms", &users[..], &many, paces[1])];
-    for (label, users, rooms, pace) in layouts {
-        results.push(posts::run(node, users, rooms, pace, options.seconds)?.measurement(label, pace));
+    for (label, users, rooms) in [("in one room", &users[..4], &one), ("over 1,000 rooms", &users[..], &many)] {
+        results.push(posts::run(node, users, rooms, Pace::Closed, seconds)?.throughput(label));
     }
     Ok(results)
 }

@@ -29,18 +29,10 @@ pub struct PostResults {
 }
 
 impl PostResults {
-    pub(crate) fn measurement(self, label: &str, pace: Pace) -> Measurement {
+    pub(crate) fn throughput(self, label: &str) -> Measurement {
         let Self { per_second, p50_ms, p99_ms, detail, .. } = self;
-        match pace {
-            Pace::Closed => {
-                let detail = format!("{detail}, up to {WINDOW} in flight each, ack p50 {p50_ms:.1} ms p99 {p99_ms:.1} ms");
-                Measurement::new(format!("posts {label}"), per_second, "acked posts/s", detail)
-            }
-            Pace::Open { posts_per_second } => {
-                let detail = format!("{detail}, {posts_per_second}/s intended, ack p50 {p50_ms:.1} ms");
-                Measurement::new(format!("ack {label} at {posts_per_second}/s"), p99_ms, "ms p99", detail)
-            }
-        }
+        let detail = format!("{detail}, up to {WINDOW} in flight each, ack p50 {p50_ms:.1} ms p99 {p99_ms:.1} ms");
+        Measurement::new(format!("posts {label}"), per_second, "acked posts/s", detail)
     }
 }
 

@@ -7,8 +7,8 @@ use serde::Serialize;
 use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 
-/// The units of throughput and of the share delivered. Other rates measure overhead.
-const MORE_IS_BETTER: &[&str] = &["acked posts/s", "reads/CPU s", "of a bare loop", "of a bare load", "times", "%"];
+/// The units of throughput. Other rates measure overhead.
+const MORE_IS_BETTER: &[&str] = &["acked posts/s", "reads/CPU s", "of a bare loop", "of a bare load", "times"];
 
 #[derive(Debug, Serialize)]
 pub struct Report {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 
-use super::{Error, Measurement, fan_out};
+use super::{Error, Measurement, create_groups, create_users};
 use crate::counting::{Clients, Policy};
 use crate::measure::Samples;
 use crate::process::{Key, Process};
@@ -39,7 +39,9 @@ struct RoundResult {
 }
 
 pub async fn measure(node: &Process) -> Result<Vec<Measurement>, Error> {
-    let clients = &mut fan_out::connect(node, "member", (2, MEMBERS), |_| node.target()).await?;
+    let users = create_users(node, "member", 2 * MEMBERS).await?;
+    let rooms = create_groups(node, &users, &[(0..MEMBERS).collect(), (MEMBERS..2 * MEMBERS).collect()]).await?;
+    let clients = &mut Clients::of_users(&rooms, &users, |_| node.target())?;
     let slow_members = 2 * MEMBERS - SLOW..2 * MEMBERS;
     let unread = slow_members.clone().map(|member| clients.suspend(member)).collect::<Result<Vec<_>, _>>()?;
     let fill_started = Instant::now();

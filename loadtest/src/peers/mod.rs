@@ -36,7 +36,7 @@ use workload::Layout;
 pub use workload::Workload;
 
 use crate::counting::adapter::Adapter;
-use crate::counting::{Arrival, Clients, Counts, Wait, now_us};
+use crate::counting::{Arrival, Clients, Counts, now_us};
 use crate::measure::own;
 use crate::process::{self, ConfigOverride, parse_override};
 
@@ -318,7 +318,7 @@ impl Testbed {
 
     /// Sends the scheduled posts and waits until every member has received them.
     fn play(&mut self, schedule: &[Arrival]) -> Result<Counts, Error> {
-        self.drive(|clients| clients.open_loop(now_us(), schedule.iter().copied(), Wait::Exact).and_then(|()| clients.finish()))
+        self.drive(|clients| clients.open_loop(now_us(), schedule.iter().copied()).and_then(|()| clients.finish()))
     }
 
     /// Leaves the server's CPU time to the caller.

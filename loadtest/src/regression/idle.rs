@@ -15,7 +15,6 @@ pub fn check(options: &Options) -> Result<CheckResult> {
     let processors = options.processors;
     let options = load::Options {
         server,
-        echo: None,
         seconds: 1,
         connections: USERS,
         only: vec!["idle".to_owned()],

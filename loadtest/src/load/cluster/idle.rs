@@ -26,7 +26,7 @@ struct Usage {
 }
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("cluster-idle", &[100; SIZES[0]], 0, launcher.all_cpus()).await?;
+    let cluster = launcher.start("cluster-idle", SIZES[0]).await?;
     let mut results = Vec::new();
     for size in SIZES {
         let at_size = with_log_tail(&cluster, measure_at(&cluster, size).await).await?;

@@ -25,7 +25,7 @@ const IDLE_ROOMS: usize = 10_000;
 const MOVED_THRESHOLD_US: u64 = 150_000;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("cluster-failover", &[100; NODES], 0, launcher.all_cpus()).await?;
+    let cluster = launcher.start("cluster-failover", NODES).await?;
     let on_cql = launcher.options.database.is_configured();
     let (rooms, per_second) = if on_cql { ON_DATABASE } else { (ROOMS, PER_SECOND) };
     let outcome = measure_failovers(&cluster, launcher.options.kills, (rooms, if on_cql { IDLE_ROOMS } else { 0 }), per_second).await;
@@ -49,7 +49,7 @@ async fn measure_failovers(
         (users, rooms)
     };
     let addresses = cluster.addresses().await?;
-    let mut traffic = Traffic::start(Plan { users, addresses, connect_to_all: true, rooms, busy_rooms: count / 2, per_second })?;
+    let mut traffic = Traffic::start(Plan { users, addresses, rooms, busy_rooms: count / 2, per_second })?;
     let mut moved_us = Vec::<u64>::new();
     let mut worst_us = Vec::<u64>::new();
     let mut refused = 0;
@@ -68,7 +68,7 @@ async fn measure_failovers(
         node.restart().await?;
         cluster.wait_until_settled().await?;
         traffic.call(move |generator| generator.open(index))?;
-        refused += traffic.call(Generator::take_stats)?.counts.refused;
+        refused += traffic.call(Generator::take_refusals)?;
         bar.inc(1);
     }
     bar.finish_and_clear();

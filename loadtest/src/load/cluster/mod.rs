@@ -1,13 +1,8 @@
-//! Benchmarks of a local cluster on one store process, with single-node baselines.
+//! Benchmarks of a local cluster on one store process.
 
-mod cpu;
 mod idle;
 mod kills;
-mod message;
-mod moves;
 mod passive_rooms;
-mod peer_messages;
-mod scenarios;
 mod traffic;
 
 use std::path::Path;
@@ -18,28 +13,12 @@ use super::{Error, Measurement, Options};
 use crate::cluster::{ClusterSpec, LocalCluster};
 use crate::process::Key;
 
-pub(crate) const BENCHMARKS: [&str; 9] = [
-    "cluster-latency",
-    "cluster-peer-messages",
-    "cluster-cpu",
-    "cluster-rebalance",
-    "cluster-rolling-restart",
-    "cluster-failover",
-    "cluster-storm",
-    "cluster-idle",
-    "passive-rooms",
-];
+pub(crate) const BENCHMARKS: [&str; 3] = ["cluster-failover", "cluster-idle", "passive-rooms"];
 
 pub(crate) async fn run_benchmark(name: &str, options: &Options, keys: &[Key<'_>], folder: &Path) -> Result<Vec<Measurement>, Error> {
     let launcher = Launcher { options, keys, folder };
     match name {
-        "cluster-latency" => message::measure(&launcher).await,
-        "cluster-peer-messages" => peer_messages::measure(&launcher).await,
-        "cluster-cpu" => cpu::measure(&launcher).await,
-        "cluster-rebalance" => moves::measure(&launcher).await,
-        "cluster-rolling-restart" => scenarios::rolling_restart(&launcher).await,
         "cluster-failover" => kills::measure(&launcher).await,
-        "cluster-storm" => scenarios::storm(&launcher).await,
         "cluster-idle" => idle::measure(&launcher).await,
         _ => passive_rooms::measure(&launcher).await,
     }
@@ -53,18 +32,13 @@ struct Launcher<'a> {
 }
 
 impl Launcher<'_> {
-    /// Starts one node per weight and a store process, pinned to `cpus`.
-    async fn start(&self, name: &str, weights: &[u16], spare: usize, cpus: Vec<usize>) -> Result<LocalCluster, Error> {
-        let nodes = crate::report::screen::counted(weights.len(), "node");
-        eprintln!("{name}: starting {nodes}");
-        let base = ClusterSpec::new(weights.len(), self.keys);
-        let spec = ClusterSpec { spare, weights: weights.to_vec(), cpus: Some(cpus), database: self.options.database.clone(), ..base };
+    /// Starts the nodes and their store. They get all CPUs explicitly, because they would inherit the harness's single one.
+    async fn start(&self, name: &str, nodes: usize) -> Result<LocalCluster, Error> {
+        eprintln!("{name}: starting {}", crate::report::screen::counted(nodes, "node"));
+        let cpus = Some((0..self.options.processors).collect());
+        let spec = ClusterSpec { cpus, database: self.options.database.clone(), ..ClusterSpec::new(nodes, self.keys) };
         let folder = self.folder.join(name);
         LocalCluster::start_pinned(&self.options.server, &folder, spec).await.context("cannot start the cluster")
-    }
-
-    fn all_cpus(&self) -> Vec<usize> {
-        (0..self.options.processors).collect()
     }
 }
 

@@ -12,8 +12,9 @@ use schema::wire::to_json;
 
 use super::Launcher;
 use crate::client::Api;
+use crate::counting::text::TEXT_BYTES;
 use crate::load::idle::{Memory, wait_until_passive};
-use crate::load::{Error, Measurement, TEXT, create_pairs, create_users};
+use crate::load::{Error, Measurement, create_pairs, create_users};
 use crate::process::Process;
 use crate::users::TestUser;
 
@@ -25,7 +26,7 @@ const ACTIVE_ROOMS: usize = 1_000;
 const CONCURRENCY: usize = 16;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
-    let cluster = launcher.start("passive-rooms", &[100], 0, launcher.all_cpus()).await?;
+    let cluster = launcher.start("passive-rooms", 1).await?;
     let nodes = cluster.lock_nodes().await?;
     let node = &nodes[0];
     let total = launcher.options.rooms.max(2 * BASELINE_ROOMS);
@@ -55,7 +56,8 @@ async fn activate_rooms(node: &Process, users: &[TestUser], rooms: &[RoomId]) ->
         .map(|user| anonymous.refresh(user.tokens.refresh.as_deref().unwrap_or_default()))
         .buffered(CONCURRENCY);
     let tokens: Vec<Tokens> = refreshed.try_collect().await?;
-    let body = to_json(&PostMessage { text: TEXT.into(), reply: None, after: None, attachments: Vec::new(), thread: None, custom: None });
+    let text = "x".repeat(TEXT_BYTES);
+    let body = to_json(&PostMessage { text, reply: None, after: None, attachments: Vec::new(), thread: None, custom: None });
     let post = |(tokens, room): (&Tokens, &RoomId)| {
         let api = Api::signed_in(node.target(), &tokens.access);
         let path = format!("/v1/rooms/{room}/messages");

@@ -1,4 +1,4 @@
-//! Background traffic for cluster benchmarks: users post continuously to many rooms through several nodes. The open loop runs on its own
+//! Background traffic for the failover benchmark: users post continuously to many rooms through every node. The open loop runs on its own
 //! thread, so other work does not affect its timing. Its connections never retry, so the results show exactly what the nodes returned.
 
 use std::net::SocketAddr;
@@ -10,27 +10,18 @@ use anyhow::{Context, anyhow, ensure};
 use schema::RoomId;
 
 use crate::client::Target;
-use crate::counting::{Clients, Counts, Policy, hubbub, now_us};
+use crate::counting::{Clients, Policy, hubbub, now_us};
 use crate::load::Error;
 use crate::users::TestUser;
 
 pub struct Plan {
     pub users: Vec<TestUser>,
     pub addresses: Vec<SocketAddr>,
-    /// Whether every user connects to every node. Otherwise the users are spread over the nodes in round-robin order.
-    pub connect_to_all: bool,
     /// User `n % users.len()` posts in room `n`.
     pub rooms: Vec<RoomId>,
     /// Four of five posts go to the first `busy_rooms` rooms, in round-robin order, and the rest to the other rooms.
     pub busy_rooms: usize,
     pub per_second: f64,
-}
-
-/// Statistics since the previous sample.
-pub(crate) struct TrafficStats {
-    pub counts: Counts,
-    /// The longest latency of each busy room that had a post.
-    pub longest_us: Vec<u64>,
 }
 
 type Command = Box<dyn FnOnce(&mut Generator) -> Result<(), Error> + Send>;
@@ -111,8 +102,7 @@ impl Generator {
 
     fn members_on(&self, node: usize) -> Vec<usize> {
         let nodes = self.plan.addresses.len();
-        let users = (0..self.plan.users.len()).filter(|user| self.plan.connect_to_all || user % nodes == node);
-        users.map(|user| user * nodes + node).collect()
+        (0..self.plan.users.len()).map(|user| user * nodes + node).collect()
     }
 
     pub fn open(&mut self, node: usize) -> Result<(), Error> {
@@ -140,9 +130,9 @@ impl Generator {
         Ok(self.take_longest_waits())
     }
 
-    pub(crate) fn take_stats(&mut self) -> Result<TrafficStats, Error> {
-        let longest_us = self.take_longest_waits().into_iter().take(self.plan.busy_rooms).filter(|us| *us > 0).collect();
-        Ok(TrafficStats { counts: self.clients.take_counts(), longest_us })
+    /// Returns the number of posts that were refused since the previous call.
+    pub(crate) fn take_refusals(&mut self) -> Result<u64, Error> {
+        Ok(self.clients.take_counts().refused)
     }
 
     pub(crate) fn wait_for_responses(&mut self) -> Result<(), Error> {
