@@ -237,7 +237,7 @@ fn terminated_benchmark_exits_with_1() {
     std::fs::write(&server, "#!/bin/sh\nexec sleep 60\n").unwrap();
     std::fs::set_permissions(&server, Permissions::from_mode(0o755)).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_hubbub-bench"));
-    let mut child = command.args(["elasticity", "kill", "--server", path_str(&server)]).stderr(Stdio::piped()).spawn().unwrap();
+    let mut child = command.args(["elasticity", "--server", path_str(&server)]).stderr(Stdio::piped()).spawn().unwrap();
     // The harness handles signals before it prints anything.
     child.stderr.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     loadtest::process::signal(child.id(), rustix::process::Signal::TERM).unwrap();

@@ -1,11 +1,9 @@
-//! Measures what changes of a cluster cost its clients, its store and its peer links. Each part runs a scenario on a new cluster of three
-//! nodes, and fails if a message is lost, duplicated or reordered.
+//! Measures what changes of a cluster cost its clients, its store and its peer links. It runs a scenario on a new cluster of three nodes,
+//! and fails if a message is lost, duplicated or reordered.
 //!
 //! Counts have limits, which hold on any machine. Times are only reported.
 
-mod kill;
 mod nginx;
-mod reconnect;
 mod resize;
 mod results;
 mod trial;
@@ -27,38 +25,22 @@ use trial::Trial;
 const NODES: usize = 3;
 const MEMBERS: u32 = 20;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-enum Part {
-    /// Grow from 3 to 6 nodes, shrink to 3 and restart each, behind nginx
-    Resize,
-    /// Kill one of three nodes and time the return of its clients
-    Kill,
-    /// Compare the cost of a reconnect with 200 rooms and with one
-    Reconnect,
-}
-
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "elasticity_options")]
 pub struct Options {
-    /// The parts to run
-    #[arg(value_enum, default_value = "resize")]
-    parts: Vec<Part>,
     /// Server binary
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub", value_name = "FILE")]
     server: PathBuf,
-    /// nginx binary, for `resize`
+    /// nginx binary
     #[arg(long, default_value = "nginx", value_name = "FILE")]
     nginx: PathBuf,
-    /// Connected users in `resize`
+    /// Connected users
     #[arg(long, default_value_t = 3_000, value_name = "N", value_parser = value_parser!(u32).range(20..=1_000_000))]
     users: u32,
-    /// Clients of each of the three nodes in `kill`
-    #[arg(long, default_value_t = 10_000, value_name = "N", value_parser = value_parser!(u32).range(7..=300_000))]
-    clients_per_node: u32,
-    /// Rooms of each user in `resize` and `kill`
+    /// Rooms of each user
     #[arg(long, default_value_t = 20, value_name = "N", value_parser = value_parser!(u32).range(1..=1_000))]
     rooms_per_user: u32,
-    /// Posts per second of all users together; in `reconnect`, reconnects per second
+    /// Posts per second of all users together
     #[arg(long, default_value_t = 50, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
     rate: u32,
     /// Length of the warm-up, and of each measurement in which the cluster does not change
@@ -89,40 +71,30 @@ impl Options {
     }
 
     /// Users who post at a steady total rate until the run is stopped.
-    fn steady_traffic(&self, users: u32) -> Result<Scenario> {
+    fn steady_traffic(&self) -> Result<Scenario> {
+        let users = self.users;
         let rooms = (users * self.rooms_per_user).div_ceil(MEMBERS);
         let per_minute = f64::from(self.rate) * 60.0 / f64::from(users);
-        scenario(&format!(
-            "population = {{ users = {users} }}
+        let toml = format!(
+            "name = 'elasticity'
+             phase = [{{ name = 'steady', duration = '24h' }}]
+             population = {{ users = {users} }}
              rooms = [{{ count = {rooms}, members = {MEMBERS} }}]
              persona.member = {{ per_minute = {per_minute:?}, actions = {{ post = 1 }} }}"
-        ))
+        );
+        Scenario::read(&toml).map_err(|errors| anyhow!("{}", errors[0].message))
     }
-}
-
-/// Completes a scenario with a phase that outlasts any run.
-fn scenario(toml: &str) -> Result<Scenario> {
-    let toml = format!("name = 'elasticity'\nphase = [{{ name = 'steady', duration = '24h' }}]\n{toml}");
-    Scenario::read(&toml).map_err(|errors| anyhow!("{}", errors[0].message))
 }
 
 /// Returns the report, and a description of each limit that was exceeded.
 pub async fn run(options: &Options) -> Result<(Report, Vec<String>)> {
     let view = &View::plain(&StopSignal::default(), None).await?;
     let mut results = Results::default();
-    for part in &options.parts {
-        let folder = tempfile::tempdir()?;
-        let outcome = async {
-            match part {
-                Part::Resize => resize::measure(&Trial::start(options, view, folder.path()).await?, &mut results).await,
-                Part::Kill => kill::measure(&Trial::start(options, view, folder.path()).await?, &mut results).await,
-                Part::Reconnect => reconnect::measure(options, view, folder.path(), &mut results).await,
-            }
-        };
-        if let Err(error) = outcome.await {
-            eprintln!("logs and histories saved in {}", folder.keep().display());
-            return Err(error);
-        }
+    let folder = tempfile::tempdir()?;
+    let outcome = async { resize::measure(&Trial::start(options, view, folder.path()).await?, &mut results).await };
+    if let Err(error) = outcome.await {
+        eprintln!("logs and histories saved in {}", folder.keep().display());
+        return Err(error);
     }
     let machine = load::machine(process::processors());
     let changed = process::describe_keys(&options.keys());
@@ -144,7 +116,7 @@ mod tests {
 
     #[test]
     fn every_user_is_in_twenty_rooms_and_the_posts_add_up_to_the_rate() {
-        let scenario = Command::parse_from(["elasticity", "--rate", "10"]).options.steady_traffic(150).unwrap();
+        let scenario = Command::parse_from(["elasticity", "--users", "150", "--rate", "10"]).options.steady_traffic().unwrap();
         let population = Population::of(&scenario);
         assert!((0..150).all(|user| population.rooms_of(user).len() == 20));
         assert_eq!(scenario.persona["member"].per_minute, 4.0);

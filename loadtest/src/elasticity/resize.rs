@@ -107,7 +107,7 @@ pub async fn measure(trial: &Trial<'_>, results: &mut Results) -> Result<()> {
         }
         anyhow::Ok((steady, steps))
     };
-    let (steady, mut steps) = trial.run(&options.steady_traffic(options.users)?, Some(&proxy), script).await?;
+    let (steady, mut steps) = trial.run(&options.steady_traffic()?, &proxy, script).await?;
     if let Some(last) = steps.last_mut() {
         // The requests that were still in flight when the script ended.
         last.interval.tally.merge(&trial.tally.lock());

@@ -12,7 +12,7 @@ use super::nginx::Nginx;
 use super::{NODES, Options};
 use crate::cluster::{ClusterSpec, LocalCluster};
 use crate::deployment::Deployment;
-use crate::measure::{ActionKind, Tally};
+use crate::measure::Tally;
 use crate::process::{Metrics, Process};
 use crate::report::{Moment, Verdict, screen};
 use crate::run::{self, Connected, MonitoredNode, RunEvent};
@@ -77,8 +77,8 @@ impl<'a> Trial<'a> {
         })
     }
 
-    /// Applies the scenario's load until `script` ends, then verifies the run. Without a proxy, the clients know every node's address.
-    pub async fn run<T>(&self, scenario: &Scenario, proxy: Option<&Nginx>, script: impl Future<Output = Result<T>>) -> Result<T> {
+    /// Applies the scenario's load through `proxy` until `script` ends, then verifies the run.
+    pub async fn run<T>(&self, scenario: &Scenario, proxy: &Nginx, script: impl Future<Output = Result<T>>) -> Result<T> {
         let view = self.view;
         let tally = &self.tally;
         let last_second = &self.last_second;
@@ -100,12 +100,10 @@ impl<'a> Trial<'a> {
         prepared.settings.show = Some(true);
         // A run fails when a node that it monitors exits.
         options.nodes.clear();
-        options.history = scenario.has_action(|kind| kind == ActionKind::Post).then(|| self.folder.join("history"));
-        if let Some(proxy) = proxy {
-            options.addresses = vec![proxy.address];
-            prepared.target_config.nodes = vec![proxy.address];
-            prepared.target_config.trust = Some(proxy.trust.clone());
-        }
+        options.history = Some(self.folder.join("history"));
+        options.addresses = vec![proxy.address];
+        prepared.target_config.nodes = vec![proxy.address];
+        prepared.target_config.trust = Some(proxy.trust.clone());
         let connected = Connected::new(scenario, &options, prepared, run::unix_us(), &on_event).await?;
         let script = async { script.await.inspect(|_| options.stop.request()) };
         let (loaded, output) = tokio::try_join!(connected.load(), script)?;
@@ -171,15 +169,6 @@ impl<'a> Trial<'a> {
             counts.push(Metrics::fetch(admin, SCRAPE_TIMEOUT).await?.sum("hubbub_edge_connections") as u64);
         }
         Ok(counts)
-    }
-
-    /// Returns the CPU time of the running nodes and the store.
-    pub async fn cpu_us(&self) -> Result<u64> {
-        let mut total = self.cluster.store_cpu_us().await?;
-        for node in self.cluster.nodes() {
-            total += node.process().await?.cpu_us()?;
-        }
-        Ok(total)
     }
 
     async fn admin_addresses(&self) -> Result<Vec<SocketAddr>> {

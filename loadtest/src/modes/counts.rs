@@ -1,4 +1,4 @@
-//! `hubbub-bench counts`: instructions, allocations, system calls and context switches per post and per connection.
+//! `hubbub-bench counts`: the work of a node and of a cluster per post and per connection.
 
 use std::path::PathBuf;
 

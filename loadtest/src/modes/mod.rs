@@ -82,7 +82,7 @@ enum Mode {
     Record(record::Options),
     /// Check a recorded history (a JSON Lines file or a directory of them) against all consistency rules
     Check(check::Options),
-    /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
+    /// Benchmark a local node: durable posts per second, history pages, slow readers and memory per idle connection
     Components(BenchmarkCommand<crate::load::Options>),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
     Realistic(BenchmarkCommand<realistic::Options>),
@@ -95,7 +95,7 @@ enum Mode {
     Peers(BenchmarkCommand<peers::Options>),
     /// Find the capacity of one core, optionally beside Centrifugo or another build, then offer up to four times as much
     Overload(BenchmarkCommand<crate::peers::overload::Options>),
-    /// Add, remove, restart or kill nodes under load: failed requests, pauses, reconnects, store reads, peer messages and connection spread
+    /// Add, remove and restart nodes under load: failed requests, pauses, reconnects, store reads, peer messages and connection spread
     Elasticity(BenchmarkCommand<elasticity::Options>),
     /// Load clusters of several sizes at once, with limited CPU per node, and compare the users that they hold
     ScaleOut(BenchmarkCommand<scale_out::Options>),
@@ -108,7 +108,7 @@ enum Mode {
         #[arg(long, value_name = "FILE")]
         log: PathBuf,
     },
-    /// Count instructions, allocations, system calls and context switches per post and per connection, and measure an idle node
+    /// Count instructions, allocations, system calls, context switches, syncs and peer messages per post and per connection
     Counts(BenchmarkCommand<counts::Options>),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm, unstable connections and counts
     Regression(regression::Options),

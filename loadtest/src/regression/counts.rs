@@ -1,41 +1,48 @@
 //! Limits on the work per post and per connection, and on an idle node's wake-ups: `hubbub-bench counts --bursts`.
 //!
-//! Bursts fix the batch size, so allocations, system calls and context switches depend little on the machine or the build profile, and
-//! their limits hold for development builds too. The limits on instructions are for optimised builds.
+//! Bursts fix the batch size, so most counts depend little on the machine or the build profile, and their limits hold for development
+//! builds too. The limits on instructions are for optimised builds.
 
 use anyhow::Result;
+use clap::ValueEnum;
 
-use super::{CheckResult, Options, signals};
+use super::{CheckResult, Options};
 use crate::peers::counts::{self, Count, Report, Workload};
 use crate::report::table::number;
 
-const WORKLOADS: [Workload; 3] = [Workload::Direct, Workload::SmallRooms, Workload::Connect];
-/// Per post in rooms of 2, per post in rooms of 10, and per connection.
-const LIMITS: [(Count, [f64; 3]); 4] = [
-    (Count::Instructions, [225_000.0, 215_000.0, 415_000.0]),
-    (Count::Allocations, [120.0, 92.0, 180.0]),
-    (Count::SystemCalls, [6.5, 14.5, 29.0]),
-    (Count::ContextSwitches, [1.8, 1.8, 11.0]),
-];
+/// The limits of each workload, per post or per connection.
+const LIMITS: [(Workload, &[(Count, f64)]); 8] = {
+    use Count::*;
+    [
+        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 120.0), (SystemCalls, 6.5), (ContextSwitches, 1.8)]),
+        (Workload::Single, &[(SystemCalls, 30.0), (ContextSwitches, 15.0)]),
+        (Workload::Saturated, &[(SystemCalls, 4.0), (ContextSwitches, 1.0), (Syncs, 0.1), (Writes, 2.0)]),
+        (Workload::SmallRooms, &[(Instructions, 215_000.0), (Allocations, 92.0), (SystemCalls, 14.5), (ContextSwitches, 1.8)]),
+        (Workload::Connect, &[(Instructions, 415_000.0), (Allocations, 180.0), (SystemCalls, 29.0), (ContextSwitches, 11.0)]),
+        (Workload::Cluster, &[(SystemCalls, 80.0), (ContextSwitches, 40.0), (PeerMessages, 3.0)]),
+        (Workload::Signals, &[(PeerMessages, 7.0), (StoreCalls, 2.0), (SessionLoads, 0.02)]),
+        (Workload::Reconnect, &[(PeerMessages, 12.0)]),
+    ]
+};
 const IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX: f64 = 20.0;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
-    let counts = counts::Options::in_bursts(&[Count::Allocations, Count::SystemCalls, Count::ContextSwitches], &[]);
-    let node = judge(&counts.run(&options.server, options.processors)?);
-    let cluster = signals::check(options)?;
-    Ok(CheckResult { passed: node.passed && cluster.passed, summary: format!("{}\none node: {}", cluster.summary, node.summary) })
+    let counts: Vec<_> = Count::value_variants().iter().copied().filter(|count| *count != Count::Instructions).collect();
+    Ok(judge(&counts::Options::in_bursts(&counts, &[]).run(&options.server, options.processors)?))
 }
 
 pub(crate) fn check_instructions(options: &Options) -> Result<CheckResult> {
-    Ok(judge(&counts::Options::in_bursts(&[Count::Instructions], &WORKLOADS).run(&options.server, options.processors)?))
+    let workloads = [Workload::Direct, Workload::SmallRooms, Workload::Connect];
+    Ok(judge(&counts::Options::in_bursts(&[Count::Instructions], &workloads).run(&options.server, options.processors)?))
 }
 
 /// A count whose tool is unavailable is not checked, and the summary says so. A check that measured nothing fails.
 fn judge(report: &Report) -> CheckResult {
     let mut exceeded = Vec::new();
-    for (count, limits) in LIMITS {
-        for (workload, max) in WORKLOADS.into_iter().zip(limits) {
-            let value = report.per_operation.get(&workload).and_then(|counts| counts.get(&count)).filter(|value| **value > max);
+    for (workload, limits) in LIMITS {
+        for &(count, max) in limits {
+            let value = report.per_operation.get(&workload).and_then(|counts| counts.get(&count));
+            let value = value.filter(|value| value.is_nan() || **value > max);
             exceeded.extend(value.map(|value| format!("{workload} takes {} {count}, over the limit of {max}", number(*value))));
         }
     }
@@ -54,10 +61,11 @@ mod tests {
 
     #[test]
     fn any_count_over_its_limit_fails_and_is_named() {
-        for (count, limits) in LIMITS {
-            for (workload, max) in WORKLOADS.into_iter().zip(limits) {
+        for (workload, limits) in LIMITS {
+            for &(count, max) in limits {
                 let report = |value| Report { per_operation: [(workload, [(count, value)].into())].into(), ..Report::default() };
                 assert!(judge(&report(max)).passed);
+                assert!(!judge(&report(f64::NAN)).passed);
                 let result = judge(&report(max * 1.01));
                 assert!(!result.passed && result.summary.starts_with(&format!("{workload} takes")), "{result}");
             }

@@ -1,4 +1,4 @@
-//! Regression checks for resource use and message loss, each of which takes about a minute or less.
+//! Regression checks for resource use and message loss.
 //!
 //! A check compares counts, bytes and ratios within one run, never absolute times, so it gives the same result on a slow or busy machine.
 //! Its limits allow for noise and for a lightly optimised build. For measurements, use `hubbub-bench components`, `counts` and `peers`.
@@ -7,7 +7,6 @@ mod counts;
 mod delivery;
 mod idle;
 mod jitter;
-mod signals;
 mod storm;
 
 use std::fmt;

@@ -179,7 +179,7 @@ pub fn regression_checks() -> Result<Tally> {
     tally.add(run_and_tally(&mut bench(&["audience", "--check"]))?);
     let mut writes = bench(&["realistic", "--users", "1000", "--steps", "0", "--writes-max", "4", "--features"]);
     tally.add(Tally::of(run::inherit(&mut writes)?));
-    let mut elasticity = bench(&["elasticity", "resize", "reconnect", "--users", "600", "--rate", "10", "--duration", "10s"]);
+    let mut elasticity = bench(&["elasticity", "--users", "600", "--rate", "10", "--duration", "10s"]);
     tally.add(Tally::of(run::inherit(&mut elasticity)?));
     Ok(tally)
 }

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Error};
+use anyhow::{Context, Error, bail};
 
-use super::super::Testbed;
 use super::super::usage::Snapshot;
+use super::super::{Server, Testbed};
 use super::callgrind::Callgrind;
 use super::system_calls::Counter;
 use super::{Count, allocations};
+use crate::process;
 
 pub struct Meter<'a> {
     counts: &'a [Count],
@@ -49,8 +50,10 @@ impl<'a> Meter<'a> {
         load: impl FnOnce(&mut Testbed) -> Result<usize, Error>,
     ) -> Result<BTreeMap<Count, f64>, Error> {
         let pid = testbed.server.pid();
+        // The metrics are read outside the other counts, which would include their cost.
+        let metrics_before = self.metrics(testbed)?;
         self.callgrind.as_mut().map_or(Ok(()), |callgrind| callgrind.start(pid))?;
-        let system_calls = self.counts.contains(&Count::SystemCalls).then(|| Counter::start(pid)).transpose()?;
+        let system_calls = self.counts.contains(&Count::SystemCalls).then(|| Counter::start(&[pid])).transpose()?;
         let allocations_before = self.allocations()?;
         let before = Snapshot::take(&testbed.server)?;
 
@@ -75,7 +78,21 @@ impl<'a> Meter<'a> {
                 fs::copy(file, &profile).with_context(|| format!("cannot write {}", profile.display()))?;
             }
         }
+        for (count, value) in self.metrics(testbed)? {
+            totals.insert(count, value - metrics_before[&count]);
+        }
         Ok(totals.into_iter().map(|(count, total)| (count, total as f64 / operations as f64)).collect())
+    }
+
+    fn metrics(&self, testbed: &Testbed) -> Result<BTreeMap<Count, u64>, Error> {
+        let Server::Hubbub(node) = &testbed.server else { bail!("the meter needs a single node") };
+        let runtime = process::runtime()?;
+        let mut values = BTreeMap::new();
+        for &count in self.counts {
+            let Some(name) = count.metric() else { continue };
+            values.insert(count, runtime.block_on(node.metric(name))? as u64);
+        }
+        Ok(values)
     }
 
     fn allocations(&self) -> Result<Option<allocations::Reading>, Error> {

@@ -1,8 +1,9 @@
-//! Counts a node's instructions, allocations, system calls and context switches under the workloads of the peer comparison. Counts vary
-//! far less than CPU time. They are read from outside the process, so any build can be measured, including a stripped one.
+//! Counts the work of a node and of a cluster per post and per connection. Counts vary far less than CPU time. They are read from outside
+//! the process, so any build can be measured, including a stripped one.
 
 mod allocations;
 mod callgrind;
+mod cluster;
 mod meter;
 mod report;
 mod system_calls;
@@ -28,6 +29,16 @@ pub enum Count {
     /// Needs perf and permission to use tracepoints
     SystemCalls,
     ContextSwitches,
+    /// Commits of the embedded store or the store process
+    Syncs,
+    /// To clients' sockets
+    Writes,
+    /// In a cluster, without Raft's messages
+    PeerMessages,
+    /// In a cluster
+    StoreCalls,
+    /// In a cluster
+    SessionLoads,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, ValueEnum)]
@@ -35,10 +46,20 @@ pub enum Count {
 pub enum Workload {
     /// Per post in rooms of 2
     Direct,
+    /// Per post in rooms of 2, one at a time, so that nothing is shared
+    Single,
+    /// Per post in rooms of 2 on a saturated node, where posts share reads, syncs and writes
+    Saturated,
     /// Per post in rooms of 10
     SmallRooms,
     /// Per first connection
     Connect,
+    /// Per post in rooms of 2 on three nodes and a store process
+    Cluster,
+    /// Per post with its typing notices, receipts and read markers, on three nodes
+    Signals,
+    /// Per reconnect with 20 rooms on three nodes, when all clients return at once
+    Reconnect,
     /// CPU time and context switches per second of a node without users
     Idle,
 }
@@ -52,10 +73,10 @@ pub struct Options {
     /// What to count [default: all]
     #[arg(long = "count", value_name = "NAME", value_delimiter = ',')]
     counts: Vec<Count>,
-    /// Use a tenth of the users and fixed bursts of posts, so that counts do not depend on the speed of the build or the machine
+    /// Use a tenth of the users and fixed bursts of posts, so that a single node's counts do not depend on the speed of the build or the machine
     #[arg(long)]
     bursts: bool,
-    /// Duration of each load, and of the idle measurement
+    /// Duration of each load, and of the idle measurement; a cluster is counted for two to four times as long
     #[arg(long, value_name = "N", default_value_t = Self::default().seconds, value_parser = clap::value_parser!(u32).range(1..=60))]
     seconds: u32,
     /// Minimum time after a load in which deferred work is still counted
@@ -96,17 +117,32 @@ impl Options {
         let mut report = Report::default();
         let mut native = Vec::new();
         let mut emulated = Vec::new();
+        let mut in_cluster = Vec::new();
         for &count in Count::value_variants().iter().filter(|count| self.counts.is_empty() || self.counts.contains(count)) {
-            match count.check_tool() {
-                Ok(()) if count == Count::Instructions => emulated.push(count),
-                Ok(()) => native.push(count),
-                Err(error) => drop(report.missing.insert(count, format!("{error:#}"))),
+            if let Err(error) = count.check_tool() {
+                report.missing.insert(count, format!("{error:#}"));
+                continue;
+            }
+            match count {
+                Count::Instructions => emulated.push(count),
+                Count::Allocations => native.push(count),
+                Count::SystemCalls | Count::ContextSwitches | Count::Syncs | Count::Writes => {
+                    native.push(count);
+                    in_cluster.push(count);
+                }
+                Count::PeerMessages | Count::StoreCalls | Count::SessionLoads => in_cluster.push(count),
             }
         }
         let native_pace = if self.bursts { Pace::Bursts } else { Pace::RealTime };
         for (counts, pace) in [(native, native_pace), (emulated, Pace::Bursts)] {
             if !counts.is_empty() {
                 Trial { options: self, server, processors, counts: &counts, pace }.run(&mut report)?;
+            }
+        }
+        for workload in cluster::WORKLOADS {
+            if self.includes(workload) && !in_cluster.is_empty() {
+                let counts = process::runtime()?.block_on(cluster::measure(self, server, processors, workload, &in_cluster));
+                report.add(workload, counts.with_context(|| workload.to_string())?);
             }
         }
         if self.includes(Workload::Idle) {
@@ -125,7 +161,19 @@ impl Count {
         match self {
             Self::Instructions => callgrind::check(),
             Self::SystemCalls => system_calls::check(),
-            Self::Allocations | Self::ContextSwitches => Ok(()),
+            _ => Ok(()),
+        }
+    }
+
+    /// The metric that holds this count, if it is read from one.
+    fn metric(self) -> Option<&'static str> {
+        match self {
+            Self::Instructions | Self::Allocations | Self::SystemCalls | Self::ContextSwitches => None,
+            Self::Syncs => Some("hubbub_store_fsync_seconds_count"),
+            Self::Writes => Some("hubbub_edge_writes_total"),
+            Self::PeerMessages => Some("hubbub_cluster_link_words_total{lane=\"chat\"}"),
+            Self::StoreCalls => Some("hubbub_store_remote_served_total"),
+            Self::SessionLoads => Some("hubbub_actors_sessions_woken_total"),
         }
     }
 }

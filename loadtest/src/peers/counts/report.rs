@@ -13,7 +13,7 @@ use crate::report::table::Table;
 
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
-    /// An operation is a post, or a connection in the `connect` workload.
+    /// An operation is a post, or a connection in the `connect` and `reconnect` workloads.
     pub per_operation: BTreeMap<Workload, BTreeMap<Count, f64>>,
     pub idle: Option<Idle>,
     /// The counts whose tool is unavailable, each with the reason.
@@ -61,8 +61,9 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut table = Table::of(&self.per_operation)
             .text("workload", |(workload, _)| workload)
-            .text("per", |(workload, _)| if *workload == Workload::Connect { "connection" } else { "post" });
-        for count in Count::value_variants() {
+            .text("per", |(workload, _)| if matches!(workload, Workload::Connect | Workload::Reconnect) { "connection" } else { "post" });
+        let is_measured = |count: &&Count| self.per_operation.values().any(|counts| counts.contains_key(*count));
+        for count in Count::value_variants().iter().filter(is_measured) {
             table = table.number(&count.to_string(), |(_, counts)| counts.get(count).copied().unwrap_or(f64::NAN));
         }
         write!(f, "{table}")?;
@@ -86,7 +87,7 @@ mod tests {
 
         let text = report.to_string();
         let lines: Vec<_> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
-        assert_eq!(lines[1..], ["small-rooms post 90,000 – – 2.50", "system calls not measured: needs perf"]);
+        assert_eq!(lines[1..], ["small-rooms post 90,000 2.50", "system calls not measured: needs perf"]);
         assert_eq!(serde_json::to_value(&report).unwrap()["per_operation"]["small-rooms"]["context_switches"], 2.5);
     }
 }

@@ -1,4 +1,4 @@
-//! Counts the system calls of a running process with `perf stat`. Unlike `strace`, the kernel's tracepoint does not stop the process.
+//! Counts the system calls of running processes with `perf stat`. Unlike `strace`, the kernel's tracepoint does not stop them.
 
 use std::io::{Read, Write};
 use std::process::{Child, Command, Stdio};
@@ -21,9 +21,10 @@ pub fn check() -> Result<(), Error> {
 
 impl Counter {
     /// perf counts while its command runs. That command is `cat`: its echo shows that counting has begun, and closing its input ends it.
-    pub fn start(pid: u32) -> Result<Self, Error> {
+    pub fn start(pids: &[u32]) -> Result<Self, Error> {
+        let pids: Vec<_> = pids.iter().map(u32::to_string).collect();
         let mut perf = perf();
-        perf.args(["--pid", &pid.to_string(), "--", "cat"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        perf.args(["--pid", &pids.join(","), "--", "cat"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = perf.spawn().context("cannot start perf")?;
         let sent = child.stdin.as_mut().context("no stdin")?.write_all(b"\n");
         if sent.and(child.stdout.as_mut().context("no stdout")?.read_exact(&mut [0])).is_err() {

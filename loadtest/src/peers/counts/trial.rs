@@ -14,12 +14,17 @@ use super::super::usage::Snapshot;
 use super::super::{Layout, Server, Setup, Testbed, Workload as Shape, hubbub, require_files, schedule, server_cpus};
 use super::meter::Meter;
 use super::{Count, Idle, Options, Report, Workload, run_tool};
-use crate::counting::{Arrival, Clients, STALL_TIMEOUT, now_us};
+use crate::counting::{Arrival, Clients, Counts, STALL_TIMEOUT, now_us};
 use crate::process::{self, Process};
 
-/// The `direct` workload has this many posts per read window. Bursts stretch that window tenfold.
+/// The posts that a lightly loaded node is made to read together.
 const BURST_POSTS: usize = 8;
 const BURST_INTERVAL: Duration = Duration::from_millis(40);
+/// A node is idle again long before the next post of the `single` workload.
+const SINGLE_INTERVAL: Duration = Duration::from_millis(10);
+/// The `saturated` workload keeps this many posts in flight in each of this many rooms, which is too few for the node to refuse any.
+const SATURATED_IN_FLIGHT: usize = 4;
+const SATURATED_ROOMS: usize = 200;
 /// A node scans its slots for the feed's consumers within this time of starting.
 const STARTUP: Duration = Duration::from_secs(3);
 /// The index commits this long after a load is due to end.
@@ -58,20 +63,21 @@ impl Trial<'_> {
         if let Some(folder) = &self.options.profiles {
             std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
         }
+        let in_pairs = [Workload::Direct, Workload::Single, Workload::Saturated];
         // Connections are measured while the small rooms fill.
-        let connect = self.options.includes(Workload::Connect);
-        for (shape, workload, connect) in [(Shape::Direct, Workload::Direct, false), (Shape::SmallRooms, Workload::SmallRooms, connect)] {
-            let posts = self.options.includes(workload).then_some(workload);
-            if connect || posts.is_some() {
+        let in_small_rooms = [Workload::Connect, Workload::SmallRooms];
+        for (shape, workloads) in [(Shape::Direct, &in_pairs[..]), (Shape::SmallRooms, &in_small_rooms[..])] {
+            let workloads: Vec<_> = workloads.iter().copied().filter(|workload| self.options.includes(*workload)).collect();
+            if !workloads.is_empty() {
                 let names: Vec<_> = self.counts.iter().map(Count::to_string).collect();
                 eprintln!("{shape}: counting {}", names.join(", "));
-                self.run_node(shape, connect, posts, report).with_context(|| shape.to_string())?;
+                self.run_node(shape, &workloads, report).with_context(|| shape.to_string())?;
             }
         }
         Ok(())
     }
 
-    fn run_node(&self, shape: Shape, connect: bool, posts: Option<Workload>, report: &mut Report) -> Result<(), Error> {
+    fn run_node(&self, shape: Shape, workloads: &[Workload], report: &mut Report) -> Result<(), Error> {
         let full = shape.layout(1);
         let layout = if self.pace == Pace::Bursts { Layout { rooms: full.rooms / 10, ..full } } else { full };
         let folder = tempfile::tempdir()?;
@@ -79,7 +85,7 @@ impl Trial<'_> {
         let testbed = &mut self.start(layout, folder.path(), &meter)?;
         let started = Instant::now();
 
-        if connect {
+        if workloads.contains(&Workload::Connect) {
             let warm_up = layout.connections() / 5;
             meter.enable(testbed)?;
             testbed.join(warm_up)?;
@@ -96,18 +102,31 @@ impl Trial<'_> {
             testbed.join(layout.connections())?;
         }
 
-        let Some(workload) = posts else { return Ok(()) };
+        let posting: Vec<_> = workloads.iter().copied().filter(|workload| *workload != Workload::Connect).collect();
+        if posting.is_empty() {
+            return Ok(());
+        }
         let rate = match self.pace {
             Pace::RealTime => shape.posts_per_second().context("the workload has no rate")?,
             Pace::Bursts => BURST_POSTS as f64 / BURST_INTERVAL.as_secs_f64(),
         };
         meter.enable(testbed)?;
-        self.post(testbed, &schedule::poisson(0, layout.rooms, rate, layout.rooms))?;
-        let load = schedule::poisson(1, layout.rooms, rate, (rate * f64::from(self.options.seconds)).round() as usize);
-        let counts = self.between_samples(started, || {
-            meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, &load).map(|()| load.len()))
-        })?;
-        report.add(workload, counts);
+        self.post(testbed, |testbed| self.play(testbed, &schedule::poisson(0, layout.rooms, rate, layout.rooms)))?;
+        let duration = Duration::from_secs(self.options.seconds.into());
+        let load_at = |rate: f64| schedule::poisson(1, layout.rooms, rate, (rate * duration.as_secs_f64()).round() as usize);
+        for workload in posting {
+            let send = |testbed: &mut Testbed| match workload {
+                Workload::Single => {
+                    let load = load_at(1.0 / SINGLE_INTERVAL.as_secs_f64());
+                    testbed.drive(|clients| post_in_bursts(clients, &load, 1, SINGLE_INTERVAL))
+                }
+                Workload::Saturated => testbed.drive(|clients| saturate(clients, duration)),
+                _ => self.play(testbed, &load_at(rate)),
+            };
+            let counts =
+                self.between_samples(started, || meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, send)))?;
+            report.add(workload, counts);
+        }
         Ok(())
     }
 
@@ -160,17 +179,23 @@ impl Trial<'_> {
         self.options.profiles.as_ref().map(|folder| folder.join(format!("{workload}.callgrind")))
     }
 
-    fn post(&self, testbed: &mut Testbed, load: &[Arrival]) -> Result<(), Error> {
-        let commit_due = Instant::now() + self.commit_after();
+    fn play(&self, testbed: &mut Testbed, load: &[Arrival]) -> Result<Counts, Error> {
         match self.pace {
-            Pace::RealTime => drop(testbed.play(load)?),
-            Pace::Bursts => testbed.drive(|clients| post_in_bursts(clients, load))?,
+            Pace::RealTime => testbed.play(load),
+            Pace::Bursts => testbed.drive(|clients| post_in_bursts(clients, load, BURST_POSTS, BURST_INTERVAL)),
         }
+    }
+
+    /// Runs `send`, waits for the work that its posts defer, and returns their number.
+    fn post(&self, testbed: &mut Testbed, send: impl FnOnce(&mut Testbed) -> Result<Counts, Error>) -> Result<usize, Error> {
+        let mut commit_due = Instant::now() + self.commit_after();
+        let posts = send(testbed)?.offered;
         if Instant::now() > commit_due {
             eprintln!("the node fell behind the load, so its counts may include a second index commit");
-            return self.settle(testbed, Instant::now() + self.commit_after() + COMMIT_DELAY_MAX);
+            commit_due = Instant::now() + self.commit_after();
         }
-        self.settle(testbed, commit_due + COMMIT_DELAY_MAX)
+        self.settle(testbed, commit_due + COMMIT_DELAY_MAX)?;
+        Ok(posts as usize)
     }
 
     /// Waits for `--settle` and at least until `earliest`, and then until the node uses less than half of a core.
@@ -201,18 +226,32 @@ fn is_near_full_minute(unix_time: Duration) -> bool {
 }
 
 /// Ignores the arrival times. Deliveries are read when the next burst is due, so that the harness does not interrupt the node.
-fn post_in_bursts(clients: &mut Clients, load: &[Arrival]) -> Result<(), Error> {
+fn post_in_bursts(clients: &mut Clients, load: &[Arrival], size: usize, interval: Duration) -> Result<Counts, Error> {
     let mut next_burst = Instant::now();
-    for burst in load.chunks(BURST_POSTS) {
+    for burst in load.chunks(size) {
         for arrival in burst {
             clients.post(arrival.room, 1, now_us())?;
         }
-        next_burst += BURST_INTERVAL;
+        next_burst += interval;
         sleep(next_burst.saturating_duration_since(Instant::now()));
         // Checking every member here would delay the next burst.
         clients.wait_until("a burst's deliveries", |ledger| burst.iter().all(|arrival| ledger.rooms[arrival.room].in_flight() == 0))?;
     }
-    clients.finish().map(drop)
+    clients.finish()
+}
+
+/// Sends each post in a write of its own, as independent clients do, so that only the node can make posts share a system call.
+fn saturate(clients: &mut Clients, duration: Duration) -> Result<Counts, Error> {
+    let started = Instant::now();
+    while started.elapsed() < duration {
+        for room in 0..SATURATED_ROOMS {
+            if clients.ledger.rooms[room].in_flight() < SATURATED_IN_FLIGHT {
+                clients.post(room, 1, now_us())?;
+            }
+        }
+        clients.step(Duration::from_millis(1))?;
+    }
+    clients.finish()
 }
 
 /// Measures a standalone node with the default configuration and no users.
