@@ -1,7 +1,6 @@
 # Copy this directory, list your nodes in targets.yml and run `prometheus --config.file=prometheus.yml`.
 # For an existing Prometheus, add the `hubbub` job and the two rule files.
 global:
-  scrape_interval: 15s
   evaluation_interval: 15s
 
 rule_files: [rules.yml, alerts.yml]
@@ -10,5 +9,7 @@ rule_files: [rules.yml, alerts.yml]
 
 scrape_configs:
   - job_name: hubbub
+    # Grafana assumes this interval unless its data source sets another.
+    scrape_interval: 15s
     file_sd_configs:
       - files: [targets.yml]

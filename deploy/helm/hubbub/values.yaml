@@ -141,6 +141,7 @@ networkPolicy:
 # Both require the Prometheus operator.
 serviceMonitor:
   enabled: false
+  # At most 1m, and no longer than the scrape interval of Grafana's data source.
   interval: 15s
   labels: {}
   # The `installation` label of this release's metrics. Defaults to NAMESPACE/RELEASE.

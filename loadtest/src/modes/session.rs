@@ -42,7 +42,7 @@ impl Session {
         // From here on, Ctrl-C requests a graceful stop, so that started processes are shut down.
         let stop = StopSignal::default();
         process::shield_from_interrupts();
-        let view = View::plain(&stop, output.metrics).await?;
+        let view = View::plain(&stop, output.metrics.map(|address| (address, &scenario))).await?;
         let configure = |options: &mut run::Options| {
             options.history.clone_from(&output.history);
             configure(options);

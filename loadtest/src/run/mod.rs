@@ -140,6 +140,8 @@ pub enum RunEvent {
     /// The first phase has started. `duration_s` is the total duration of all phases.
     Started {
         duration_s: f64,
+        /// Each phase's name, and its start in seconds.
+        phases: Vec<(String, f64)>,
     },
     Second(Box<(Moment, Tally)>),
     Fault(report::Fault),
@@ -257,7 +259,9 @@ async fn run_phases(
     let stages::Setup { options, clock, on_event, .. } = *setup;
     let at_us = clock.now_us() + START_DELAY_US;
     fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await;
-    on_event(RunEvent::Started { duration_s: scenario.duration_us() as f64 / 1e6 });
+    let starts = scenario.phase.iter().scan(0.0, |at_s, phase| Some(std::mem::replace(at_s, *at_s + phase.duration.seconds())));
+    let phases = scenario.phase.iter().map(|phase| phase.name.clone()).zip(starts).collect();
+    on_event(RunEvent::Started { duration_s: scenario.duration_us() as f64 / 1e6, phases });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
     let mut collector = Collector::new(scenario, fleet.workers());
     let mut outcomes = vec![Outcome::default(); fleet.workers() as usize];

@@ -136,7 +136,7 @@ mod tests {
     #[test]
     fn timeline_is_limited_to_the_displayed_seconds() {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
-        dashboard.on_event(RunEvent::Started { duration_s: 1.0 });
+        dashboard.on_event(RunEvent::Started { duration_s: 1.0, phases: Vec::new() });
         for n in 0..1_000 {
             let mut tally = Tally::default();
             tally.record_start(ActionKind::Post);

@@ -158,7 +158,7 @@ mod tests {
         assert!(screen(&dashboard, 80, 30).contains("signing up: 3 of 200"));
         dashboard.on_event(RunEvent::Instruction("start a worker there".to_owned()));
         assert!(screen(&dashboard, 80, 30).contains("start a worker there"));
-        dashboard.on_event(RunEvent::Started { duration_s: 47.0 });
+        dashboard.on_event(RunEvent::Started { duration_s: 47.0, phases: Vec::new() });
         let mut tally = Tally::default();
         (0..50).for_each(|_| tally.record_start(ActionKind::Post));
         (1..=100).for_each(|n| tally.record_done(ActionKind::Deliver, n * 1_000, n));
@@ -196,7 +196,7 @@ mod tests {
     fn first_stop_request_explains_how_to_abort() {
         let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
         assert!(screen(&dashboard, 80, 24).contains("nothing has been measured yet"));
-        dashboard.on_event(RunEvent::Started { duration_s: 47.0 });
+        dashboard.on_event(RunEvent::Started { duration_s: 47.0, phases: Vec::new() });
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
         terminal.draw(|frame| draw(frame, &dashboard, true)).unwrap();
         let output = terminal.backend().to_string().replace(['"', '\n'], " ");

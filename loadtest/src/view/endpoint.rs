@@ -13,6 +13,7 @@ use hyper::header::CONTENT_TYPE;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use jiff::Timestamp;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
@@ -30,17 +31,17 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    pub async fn open(address: SocketAddr) -> Result<Self> {
+    pub async fn open(address: SocketAddr, scenario: &str) -> Result<Self> {
         let listener =
             TcpListener::bind(address).await.with_context(|| format!("cannot serve metrics at {address}: choose another --metrics"))?;
-        let exposition = Arc::new(Mutex::new(Exposition::default()));
+        let exposition = Arc::new(Mutex::new(Exposition::new(scenario, Timestamp::now())));
         let task = tokio::spawn(serve(listener, Arc::clone(&exposition)));
         Ok(Self { exposition, task })
     }
 
     pub fn on_event(&self, event: &RunEvent) {
         if let Ok(mut exposition) = self.exposition.lock() {
-            exposition.on_event(event);
+            exposition.on_event(event, Timestamp::now());
         }
     }
 }
@@ -73,7 +74,7 @@ fn respond(request: &Request<Incoming>, exposition: &Mutex<Exposition>) -> Respo
         *response.status_mut() = StatusCode::NOT_FOUND;
         return response;
     }
-    let text = exposition.lock().map(|exposition| exposition.text()).unwrap_or_default();
+    let text = exposition.lock().map(|exposition| exposition.to_string()).unwrap_or_default();
     let mut response = Response::new(Full::from(text));
     let content_type = hyper::header::HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
     response.headers_mut().insert(CONTENT_TYPE, content_type);

@@ -37,7 +37,7 @@ impl LineLogger {
                 format!("{what}: {done} of {total}")
             }
             RunEvent::Instruction(instruction) => instruction.clone(),
-            RunEvent::Started { duration_s } => format!("run started, {duration_s:.0} s"),
+            RunEvent::Started { duration_s, .. } => format!("run started, {duration_s:.0} s"),
             RunEvent::Fault(fault) => fault_line(fault),
             RunEvent::Converging => "waiting for deliveries".to_owned(),
             RunEvent::Auditing => "checking the history".to_owned(),

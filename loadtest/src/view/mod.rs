@@ -42,15 +42,15 @@ fn is_terminal() -> bool {
 impl View {
     /// Fails if the `metrics` address cannot be bound.
     pub async fn open(scenario: &Scenario, stop: &StopSignal, metrics: Option<SocketAddr>) -> Result<Self> {
-        let mut view = Self::plain(stop, metrics).await?;
+        let mut view = Self::plain(stop, metrics.map(|address| (address, scenario))).await?;
         view.go_live(scenario, stop, &[]);
         Ok(view)
     }
 
     /// Prints lines until `go_live`, so that earlier output stays in the terminal's scrollback.
-    pub(crate) async fn plain(stop: &StopSignal, metrics: Option<SocketAddr>) -> Result<Self> {
+    pub(crate) async fn plain(stop: &StopSignal, metrics: Option<(SocketAddr, &Scenario)>) -> Result<Self> {
         let endpoint = match metrics {
-            Some(address) => Some(Endpoint::open(address).await?),
+            Some((address, scenario)) => Some(Endpoint::open(address, &scenario.name).await?),
             None => None,
         };
         let has_started = Arc::new(AtomicBool::new(false));

@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => browser?.close());
 
 test.each(DASHBOARDS)('$uid is provisioned, and its panels load without errors', async ({ uid, panels }) => {
-  await eventually(() => statusOf('/api/datasources/uid/prometheus/health'), 90_000).toBe(200);
+  await eventually(() => statusOf('/api/datasources/uid/hubbub/health'), 90_000).toBe(200);
   await eventually(() => statusOf(`/api/dashboards/uid/${uid}`)).toBe(200);
   // Grafana loads only the panels in view.
   const height = 600 + GRID_ROW_PX * Math.max(...panels.map(({ gridPos }) => gridPos.y + gridPos.h));
@@ -31,7 +31,7 @@ test.each(DASHBOARDS)('$uid is provisioned, and its panels load without errors',
   await tab.page.goto(`${url}/d/${uid}`);
   const charts = panels.filter(({ type }) => type !== 'row');
   for (const { title } of charts) await tab.page.getByRole('heading', { name: title, exact: true }).first().waitFor();
-  // The alert annotations add one query.
+  // The annotations add queries.
   await eventually(() => statuses.length, 60_000).toBeGreaterThan(charts.length);
   expect(statuses.filter((status) => status !== 200)).toEqual([]);
   expect(await tab.page.getByTestId('data-testid Panel status error').count()).toBe(0);

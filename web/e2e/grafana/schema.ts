@@ -29,7 +29,7 @@ export type Dashboard = Json<
         | Panel<'table', Table.Options, never>
         | Panel<'timeseries', TimeSeries.Options, TimeSeries.FieldConfig>
       )[];
-      annotations: { list: (Grafana.AnnotationQuery & { expr: string; titleFormat: string; step: string })[] };
+      annotations: { list: (Grafana.AnnotationQuery & { expr: string; titleFormat: string; step: string; useValueForTime?: boolean })[] };
       templating: { list: (Grafana.VariableModel & { definition?: string })[] };
     }
   >

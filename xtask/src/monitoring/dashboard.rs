@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::markers::Marker;
 use super::table::Column;
 use super::{names, promql};
 
@@ -16,6 +17,8 @@ pub struct Dashboard {
     /// The labels that can be selected besides the node, each with a series that has it.
     #[serde(default)]
     pub variables: Vec<(String, String)>,
+    #[serde(rename = "marker", default, skip_serializing)]
+    pub markers: Vec<Marker>,
     #[serde(rename = "row")]
     pub rows: Vec<Row>,
 }
@@ -87,7 +90,8 @@ impl Dashboard {
 
     pub fn limit_to_installation(&mut self) {
         let lines = self.rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|panel| &mut panel.lines);
-        for (_, query) in lines.chain(&mut self.variables) {
+        let queries = lines.chain(&mut self.variables).map(|(_, query)| query);
+        for query in queries.chain(self.markers.iter_mut().map(|marker| &mut marker.time)) {
             *query = promql::scoped(query);
         }
     }

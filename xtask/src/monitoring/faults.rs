@@ -61,7 +61,7 @@ impl Faults {
             }
             tests.push(test);
         }
-        Ok(promtool::render("../prometheus", &tests))
+        Ok(promtool::render("../prometheus", "1m", &tests))
     }
 
     fn add_series(&self, test: &mut Test, installation: &str, fault: &Fault) {

@@ -53,7 +53,7 @@ pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value
             "asDropdown": false, "includeVars": true, "keepTime": true, "targetBlank": false,
         }],
         "templating": { "list": variables(dashboard) },
-        "annotations": { "list": [annotation("Alerts", &scoped(ALERTS), "{{alertname}} {{name}}", "red")] },
+        "annotations": { "list": annotations(dashboard) },
         "panels": panels,
     }))
 }
@@ -74,12 +74,25 @@ fn datasource() -> Value {
     json!({ "type": "prometheus", "uid": "${datasource}" })
 }
 
+fn annotations(dashboard: &Dashboard) -> Vec<Value> {
+    let mut annotations = vec![annotation("Alerts", &scoped(ALERTS), "{{alertname}} {{name}}", "red")];
+    for marker in &dashboard.markers {
+        let mut annotation = annotation(&marker.name, &format!("1000 * ({})", marker.time), &marker.title, &marker.colour);
+        annotation["useValueForTime"] = json!(true);
+        annotations.push(annotation);
+    }
+    annotations
+}
+
 fn annotation(name: &str, expr: &str, text: &str, colour: &str) -> Value {
     json!({ "name": name, "datasource": datasource(), "enable": true, "expr": expr, "titleFormat": text, "iconColor": colour, "step": "30s" })
 }
 
 fn variables(dashboard: &Dashboard) -> Vec<Value> {
-    let mut variables = vec![json!({ "name": "datasource", "label": "Prometheus", "type": "datasource", "query": "prometheus" })];
+    // The source of grafana/provisioning. Without it, Grafana selects the first Prometheus source.
+    let current = json!({ "text": "Hubbub", "value": "hubbub" });
+    let mut variables =
+        vec![json!({ "name": "datasource", "label": "Prometheus", "type": "datasource", "query": "prometheus", "current": current })];
     variables.push(installation_variable());
     variables.push(node_variable());
     for (label, series) in &dashboard.variables {

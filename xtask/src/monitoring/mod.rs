@@ -6,10 +6,12 @@ mod dashboard;
 mod faults;
 mod grafana;
 mod graph;
+mod markers;
 mod names;
 mod panel_tests;
 pub mod promql;
 mod promtool;
+mod resample;
 mod rules;
 mod rules_tests;
 mod table;
@@ -45,6 +47,7 @@ impl Monitoring {
             let path = entry?.path();
             let name = path.file_stem().and_then(|name| name.to_str()).context("invalid dashboard file name")?.to_owned();
             let mut dashboard: Dashboard = read(&path)?;
+            dashboard.markers.insert(0, markers::Marker::restarts());
             dashboard.name_nodes();
             dashboard.limit_to_installation();
             dashboards.push((name, dashboard));
@@ -58,6 +61,11 @@ impl Monitoring {
             runbooks.insert(alert.name, text);
         }
         Ok(Self { dashboards, rules, faults: read(&folder.join("faults.toml"))?, runbooks })
+    }
+
+    /// The alert tests at several scrape intervals, as a `promtool` file. `rules` is the directory of the rule files.
+    pub fn scrape_interval_tests(&self, rules: &str) -> Result<String> {
+        rules_tests::render_at_intervals(&self.rules, rules)
     }
 
     /// Returns every generated file with its path from the root.

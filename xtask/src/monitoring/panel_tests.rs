@@ -1,4 +1,4 @@
-//! Pure. Generates a test for every panel query and recording rule, with input series derived from their selectors. A query must have a
+//! Pure. Generates a test for every panel query, marker and recording rule, with input series derived from their selectors. A query must have a
 //! result for a labelled and for an unlabelled installation, and none for a third one that has no series.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,8 @@ pub fn render(dashboards: &[(String, Dashboard)], rules: &Rules) -> String {
     let recording = rules.recording();
     let panels = dashboards.iter().flat_map(|(_, dashboard)| dashboard.panels());
     let lines = panels.flat_map(|panel| &panel.lines).map(|(_, query)| query.clone());
-    let queries: BTreeSet<String> = lines.chain(recording.iter().map(|rule| promql::scoped(&rule.name))).collect();
+    let markers = dashboards.iter().flat_map(|(_, dashboard)| &dashboard.markers).map(|marker| marker.time.clone());
+    let queries: BTreeSet<String> = lines.chain(markers).chain(recording.iter().map(|rule| promql::scoped(&rule.name))).collect();
 
     let selectors = queries.iter().chain(recording.iter().map(|rule| &rule.expr)).flat_map(|query| promql::selectors(query));
     let scraped = selectors.filter(|selector| selector.name != "ALERTS" && !selector.name.contains(':'));
@@ -28,7 +29,7 @@ pub fn render(dashboards: &[(String, Dashboard)], rules: &Rules) -> String {
         let has_data = |installation: &str| format!("group({})", promql::expand(query, installation, "5m"));
         test.expect(&format!("{} unless {}", PRESENT.map(has_data).join(" and "), has_data("absent")), "5m", &[("{}", 1)]);
     }
-    promtool::render("../prometheus", &[test])
+    promtool::render("../prometheus", "1m", &[test])
 }
 
 fn matching_series(selector: &Selector) -> Vec<String> {

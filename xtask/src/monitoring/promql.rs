@@ -59,7 +59,7 @@ pub fn scoped(query: &str) -> String {
 
 /// Expands variables as Grafana does with "All" nodes selected. `rate` replaces `$__rate_interval`.
 pub fn expand(query: &str, installation: &str, rate: &str) -> String {
-    let any = ["$node", "$route"].iter().fold(query.to_owned(), |query, name| query.replace(name, ".*"));
+    let any = ["$node", "$route", "$run"].iter().fold(query.to_owned(), |query, name| query.replace(name, ".*"));
     any.replace("$installation", installation).replace("$__rate_interval", rate).replace("$__range", "1h")
 }
 

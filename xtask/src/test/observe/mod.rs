@@ -63,6 +63,12 @@ pub fn test_rules() -> Result<()> {
     promtool(&["check", "config", "prometheus.yml"])?;
     promtool(&["test", "rules", "alerts_test.yml", "../tests/faults.yml", "../tests/panels.yml"])?;
     promtool(&["test", "rules", "../tests/budget.yml", "../tests/discovery.yml", "../tests/names.yml", "../tests/push.yml"])?;
+    let tests = Monitoring::read(Path::new("."))?.scrape_interval_tests(&std::path::absolute(folder)?.to_string_lossy())?;
+    let target = run::target_folder()?;
+    let file = target.join("scrape_intervals_test.yml");
+    std::fs::create_dir_all(&target)?;
+    std::fs::write(&file, tests)?;
+    promtool(&["test", "rules", &file.to_string_lossy()])?;
     Ok(())
 }
 
