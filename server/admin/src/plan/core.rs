@@ -5,7 +5,8 @@
 //! Memory depends on a baseline and connections. `fit.rs` derives these costs from intervals with varying load: seconds of a load test, or
 //! minutes of a production node.
 //!
-//! The load is divided among enough nodes that none exceeds its share of CPU and memory, and spare nodes are added. Each connection also
+//! The load is divided among enough nodes that none exceeds its share of CPU and memory, and spare nodes are added, with
+//! enough others for a quorum. Each connection also
 //! costs heartbeats and kernel memory. A process cannot see the second, and a short run is too small to show the first, so both are
 //! constants from the published benchmarks. Storage is extrapolated linearly from its current size and message count.
 //!
@@ -140,6 +141,9 @@ pub(crate) struct CostModel {
     cpu: Costs<6>,
     memory: Costs<2>,
     baseline_bytes: f64,
+    /// The highest measured rates, per second.
+    messages_max: f64,
+    deliveries_max: f64,
 }
 
 impl Measurements {
@@ -176,6 +180,8 @@ impl Measurements {
             cpu: Costs::fit(&cpu, &CPU_MODELS),
             memory: Costs::fit(&memory, &MEMORY_MODELS),
             baseline_bytes: self.baseline_bytes,
+            messages_max: self.intervals.iter().map(|it| it.messages / it.seconds).fold(0.0, f64::max),
+            deliveries_max: self.coverage().deliveries_max,
         })
     }
 
@@ -207,6 +213,13 @@ impl Interval {
     }
 }
 
+impl NodeLimits {
+    /// The fewest nodes of which a majority remains without the spare ones. Failover needs that majority.
+    pub(super) fn nodes_for_quorum(self) -> f64 {
+        2.0 * f64::from(self.spare) + 1.0
+    }
+}
+
 impl Load {
     pub fn per_node(self, nodes: f64) -> Self {
         Self { connections: self.connections / nodes, messages: self.messages / nodes, ..self }
@@ -218,7 +231,21 @@ impl Load {
 
 impl CostModel {
     /// Returns the CPU cores that one node uses.
+    ///
+    /// Batching can hold CPU use almost flat until its delay reaches a limit, so the fit says little about a load above the measured one.
+    /// There, the high value assumes that messages get no cheaper, and the likely value is at least halfway between that and no growth.
     pub fn processors(&self, load: Load) -> Range {
+        let fitted = self.fitted_processors(load);
+        let factor = (load.messages / self.messages_max).max(load.deliveries() / self.deliveries_max.max(1.0));
+        if factor <= 1.0 {
+            return fitted;
+        }
+        let measured = self.fitted_processors(Load { messages: load.messages / factor, ..load });
+        let likely = fitted.likely.max(measured.likely * (1.0 + factor) / 2.0);
+        Range { low: fitted.low, likely, high: fitted.high.max(measured.high * factor) }
+    }
+
+    fn fitted_processors(&self, load: Load) -> Range {
         let messages = load.messages;
         let deliveries = load.deliveries();
         self.cpu.predict([1.0, messages, messages.sqrt(), deliveries, deliveries.sqrt(), 0.0])
@@ -231,9 +258,10 @@ impl CostModel {
     pub fn required_resources(&self, load: Load, limits: NodeLimits) -> Option<Resources> {
         let fewest = |pick: fn(Range) -> f64| (1..=NODES_MAX).map(f64::from).find(|nodes| self.fits(load.per_node(*nodes), limits, pick));
         let needed = Range { low: fewest(|it| it.low)?, likely: fewest(|it| it.likely)?, high: fewest(|it| it.high)? };
-        let nodes = needed.map(|nodes| nodes + f64::from(limits.spare));
+        let spare = f64::from(limits.spare);
+        let nodes = needed.map(|nodes| (nodes + spare).max(limits.nodes_for_quorum()));
         let processors = self.machine_processors(load.per_node(nodes.likely)).map(|each| each * nodes.likely);
-        Some(Resources { nodes, processors, memory_bytes: self.machine_memory_bytes(load.per_node(needed.likely)) })
+        Some(Resources { nodes, processors, memory_bytes: self.machine_memory_bytes(load.per_node(nodes.likely - spare)) })
     }
 
     fn machine_processors(&self, load: Load) -> Range {

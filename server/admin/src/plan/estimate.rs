@@ -15,6 +15,8 @@ const EXTRAPOLATION_FACTOR: f64 = 1.25;
 const LISTED_NODES_MAX: f64 = 64.0;
 /// Linux's default range of source ports, which bounds the connections from one proxy address to one node.
 const PROXY_CONNECTIONS_MAX: f64 = 28_000.0;
+/// A cluster has at most five voters, of which a majority must remain.
+const SIMULTANEOUS_FAILURES_MAX: u32 = 2;
 const GIB: f64 = (1u64 << 30) as f64;
 /// The largest relative error with which a check passes.
 const RELATIVE_ERROR_MAX: f64 = 0.15;
@@ -119,6 +121,13 @@ fn notes(load: Load, needs: &Resources, measured: &Measurements, coverage: &Cove
 /// Lists what a deployment of this size must allow for.
 fn size_notes(load: Load, needs: &Resources, limits: NodeLimits, measured: &Measurements) -> Vec<String> {
     let mut notes = Vec::new();
+    if limits.spare > 0 && needs.nodes.likely == limits.nodes_for_quorum() {
+        notes.push(format!("with {} down, failover needs a cluster of at least {} nodes", limits.spare, number(needs.nodes.likely)));
+    }
+    if limits.spare > SIMULTANEOUS_FAILURES_MAX {
+        let risk = format!("more than {SIMULTANEOUS_FAILURES_MAX} failures at the same moment can cost the quorum");
+        notes.push(format!("the spare nodes may fail one after another, but {risk}, because only five nodes vote"));
+    }
     if limits.machine.processors > measured.machine.processors {
         let cores = number(measured.machine.processors);
         let planned = number(limits.machine.processors);

@@ -82,6 +82,26 @@ fn node_count_covers_the_load_plus_one_spare() {
 }
 
 #[test]
+fn a_majority_remains_without_the_spare_nodes() {
+    for (spare, nodes) in [(0, 1.0), (1, 3.0), (2, 5.0), (3, 7.0)] {
+        let mut request = request(10.0);
+        request.bounds.spare = spare;
+        let estimate = plan(request, &measured(49.0, CONNECTIONS)).unwrap();
+        assert_eq!((estimate.required.nodes.low, estimate.required.nodes.likely), (nodes, nodes));
+        assert_eq!(estimate.to_string().contains("only five nodes vote"), spare > 2, "{estimate}");
+    }
+}
+
+#[test]
+fn flat_cpu_use_is_not_extrapolated_beyond_the_measured_load() {
+    let mut measured = measured(49.0, CONNECTIONS);
+    measured.intervals.iter_mut().for_each(|interval| interval.cpu_s = 0.5 * interval.seconds);
+    let messages = 3.0 * measured.intervals.last().unwrap().messages / 5.0;
+    let cores = measured.cost_model().unwrap().processors(Load { connections: CONNECTIONS, messages, fan_out: 49.0 });
+    assert!((cores.likely - 1.0).abs() < 0.05 && cores.high > 1.45, "{cores:?}");
+}
+
+#[test]
 fn unmeasured_room_size_widens_the_range_and_adds_a_remark() {
     let measured = measured(49.0, CONNECTIONS);
     let (similar, other) =
@@ -114,7 +134,7 @@ fn idle_connections_cost_cpu_and_kernel_memory() {
     request.bounds.processors_used = 1.0;
     let needs = |users| plan(PlanRequest { users, ..request }, &measured).unwrap().required;
     let (few, many) = (needs(1_000.0), needs(10_000_000.0));
-    assert_eq!(few.nodes.likely, 2.0);
+    assert_eq!(few.nodes.likely, 3.0);
     assert!(many.nodes.likely > 10.0 && many.processors.likely > 2.0, "{many:?}");
 }
 

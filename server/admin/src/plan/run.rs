@@ -8,6 +8,10 @@ use super::core::{Interval, Machine, Measurements};
 
 /// The kernel counts CPU time in hundredths of a second, which is negligible over this many seconds.
 const INTERVAL_S: usize = 5;
+/// The actions that each store one message, those that each deliver one, and those that each complete an initial sync.
+const MESSAGES: &[&str] = &["post", "server_post", "thread", "upload", "view", "viewer_post"];
+const DELIVERIES: &[&str] = &["deliver", "replay", "viewer_deliver", "viewer_replay"];
+const CONNECTS: &[&str] = &["connect", "resume", "viewer_resume"];
 
 #[derive(Deserialize)]
 struct Report {
@@ -15,6 +19,39 @@ struct Report {
     server: Server,
     phases: Vec<Phase>,
     timeline: Vec<Sample>,
+    #[serde(default)]
+    diagnosis: Diagnosis,
+}
+
+#[derive(Default, Deserialize)]
+struct Diagnosis {
+    nodes: Vec<NodeMetrics>,
+}
+
+#[derive(Deserialize)]
+struct NodeMetrics {
+    samples: Vec<NodeSize>,
+}
+
+/// What a node reports about its own resources, or 0.
+#[derive(Deserialize)]
+struct NodeSize {
+    io_workers: u32,
+    #[serde(default)]
+    memory_limit_bytes: u64,
+}
+
+impl Report {
+    /// Returns the size of the smallest node. The harness's machine stands in for what the nodes did not report.
+    fn node_machine(&self) -> Machine {
+        let sizes = || self.diagnosis.nodes.iter().flat_map(|node| &node.samples);
+        let processors = sizes().map(|size| size.io_workers).filter(|count| *count > 0).min();
+        let memory_bytes = sizes().map(|size| size.memory_limit_bytes).filter(|bytes| *bytes > 0).min();
+        Machine {
+            processors: processors.unwrap_or(self.machine.processors).into(),
+            memory_bytes: memory_bytes.unwrap_or(self.machine.memory_bytes) as f64,
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -66,14 +103,14 @@ pub fn read(text: &[u8], all_phases: bool) -> Result<Measurements, String> {
     let report: Report = serde_json::from_slice(text).map_err(|error| format!("not a `hubbub-bench --json` report: {error}"))?;
     let nodes = report.server.nodes.len();
     if nodes == 0 {
-        return Err("the report has no node resource usage; run hubbub-bench on the node's machine".into());
+        return Err("the report has no node resource usage; run hubbub-bench with --admin or --start".into());
     }
     let baseline_bytes = report.server.nodes.iter().map(|node| node.memory_bytes_before as f64).sum::<f64>() / nodes as f64;
     let is_included =
         |at_s: f64| report.phases.iter().any(|phase| (all_phases || phase.measured) && at_s > phase.from_s && at_s <= phase.to_s);
     let samples: Vec<&Sample> = report.timeline.iter().filter(|sample| is_included(sample.at_s) && sample.nodes.len() == nodes).collect();
     Ok(Measurements {
-        machine: Machine { processors: report.machine.processors.into(), memory_bytes: report.machine.memory_bytes as f64 },
+        machine: report.node_machine(),
         nodes: nodes as u32,
         baseline_bytes,
         intervals: samples.chunks(INTERVAL_S).map(|samples| interval(samples, nodes as f64, baseline_bytes)).collect(),
@@ -85,16 +122,16 @@ pub fn read(text: &[u8], all_phases: bool) -> Result<Measurements, String> {
 fn interval(samples: &[&Sample], nodes: f64, baseline_bytes: f64) -> Interval {
     let seconds = samples.len() as f64;
     let sum = |of: &dyn Fn(&Sample) -> f64| samples.iter().map(|sample| of(sample)).sum::<f64>() / nodes;
-    let count = |names: [&str; 2]| {
+    let count = |names: &[&str]| {
         sum(&|sample| names.iter().filter_map(|name| sample.actions.get(*name)).map(|action| action.count as f64).sum::<f64>())
     };
     let memory_bytes = sum(&|sample| sample.nodes.iter().map(|node| node.memory_bytes as f64).sum()) / seconds;
     Interval {
         seconds,
         cpu_s: sum(&|sample| sample.nodes.iter().map(|node| node.cpu_percent / 100.0).sum()),
-        messages: count(["post", ""]),
-        deliveries: count(["deliver", "replay"]),
-        initial_syncs: count(["connect", "resume"]),
+        messages: count(MESSAGES),
+        deliveries: count(DELIVERIES),
+        initial_syncs: count(CONNECTS),
         connections: sum(&|sample| sample.connections as f64) / seconds,
         grown_bytes: (memory_bytes - baseline_bytes).max(0.0),
         store_bytes: 0.0,
@@ -112,7 +149,7 @@ mod tests {
         let action = |count| report::SecondLatency { count, ..report::SecondLatency::default() };
         let sample = |at: u32| report::Moment {
             at_s: at.into(),
-            actions: [("post", 20), ("deliver", 180), ("replay", 20), ("connect", 2)]
+            actions: [("post", 8), ("server_post", 6), ("thread", 4), ("upload", 2), ("deliver", 180), ("replay", 20), ("connect", 2)]
                 .map(|(name, count)| (name.into(), action(count)))
                 .into(),
             connections: 100,
@@ -153,8 +190,17 @@ mod tests {
     }
 
     #[test]
+    fn nodes_have_the_size_that_they_report() {
+        let sample = report::diagnosis::NodeSample { io_workers: 16, memory_limit_bytes: 1 << 35, ..Default::default() };
+        let mut json: serde_json::Value = serde_json::from_slice(&report(1)).unwrap();
+        json["diagnosis"]["nodes"] = serde_json::json!([{ "samples": [sample] }]);
+        let machine = read(&serde_json::to_vec(&json).unwrap(), true).unwrap().machine;
+        assert_eq!(machine, Machine { processors: 16.0, memory_bytes: (1u64 << 35) as f64 });
+    }
+
+    #[test]
     fn report_without_node_usage_gives_an_actionable_error() {
-        assert!(read(&report(0), true).unwrap_err().ends_with("run hubbub-bench on the node's machine"));
+        assert!(read(&report(0), true).unwrap_err().ends_with("run hubbub-bench with --admin or --start"));
         assert!(read(b"{}", true).is_err());
     }
 }
