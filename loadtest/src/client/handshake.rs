@@ -1,12 +1,10 @@
 //! Pure. The WebSocket opening handshake (RFC 6455, 4.1) and a device's first message, for async, blocking and event-loop clients alike.
 
-use std::fmt::Display;
-
 use schema::client::{Hello, Resume};
 use schema::wire::Format;
 use schema::{ClientEvent, DeviceId};
 
-use super::Error;
+use super::{Error, Target};
 
 const HEADER_BYTES_MAX: usize = 16 * 1024;
 
@@ -20,7 +18,8 @@ pub(crate) enum Upgrade<'a> {
 }
 
 impl Upgrade<'_> {
-    pub fn request(self, host: impl Display) -> String {
+    pub fn request(self, target: &Target) -> String {
+        let host = target.host();
         let (query, subprotocol) = match self {
             Self::Node(format) => {
                 (format!("?level={}", schema::limits::LEVEL), format!("Sec-WebSocket-Protocol: {}\r\n", format.subprotocol()))
@@ -30,7 +29,7 @@ impl Upgrade<'_> {
         format!(
             "GET {}{query} HTTP/1.1\r\nHost: {host}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
              Sec-WebSocket-Key: {}\r\n{subprotocol}\r\n",
-            self.path(),
+            target.path(self.path()),
             fastwebsockets::handshake::generate_key(),
         )
     }

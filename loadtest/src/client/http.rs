@@ -17,7 +17,7 @@ use tokio::net::TcpSocket;
 use uuid::Uuid;
 
 use super::stream::Stream;
-use super::{Error, Tls};
+use super::{Error, NodeUrl, Tls};
 
 pub(crate) const JSON: &str = "application/json";
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
@@ -28,11 +28,13 @@ pub struct Target {
     pub node: SocketAddr,
     pub source: Option<IpAddr>,
     pub tls: Option<&'static Tls>,
+    /// The URL that resolved to `node`, if the user gave one.
+    pub url: Option<&'static NodeUrl>,
 }
 
 impl Target {
     pub fn new(node: SocketAddr) -> Self {
-        Self { node, source: None, tls: None }
+        Self { node, source: None, tls: None, url: None }
     }
 
     /// Connects from the loopback address of user `n`; see [`crate::users::source`].
@@ -65,10 +67,16 @@ impl Target {
 
     /// Returns the value of the `Host` header.
     pub(crate) fn host(&self) -> String {
-        match self.tls {
-            Some(tls) => format!("{}:{}", tls.name.to_str(), self.node.port()),
-            None => self.node.to_string(),
+        match (self.url, self.tls) {
+            (Some(url), _) => url.authority(),
+            (None, Some(tls)) => format!("{}:{}", tls.name.to_str(), self.node.port()),
+            (None, None) => self.node.to_string(),
         }
+    }
+
+    /// Returns the path under which a proxy serves `route`.
+    pub(crate) fn path(&self, route: &str) -> String {
+        format!("{}{route}", self.url.map_or("", |url| url.path.as_str()))
     }
 }
 
@@ -164,7 +172,7 @@ impl Api {
         body: Option<(&str, Bytes)>,
         key: Option<Uuid>,
     ) -> Result<Request<Full<Bytes>>, Error> {
-        let mut request = Request::builder().method(method).uri(path).header(header::HOST, self.target.host());
+        let mut request = Request::builder().method(method).uri(self.target.path(path)).header(header::HOST, self.target.host());
         // Native clients get the refresh token in the body instead of a cookie.
         request = request.header("hubbub-client", "native");
         if let Some(access) = &self.access {
@@ -186,6 +194,16 @@ mod tests {
 
     use super::*;
     use crate::client::{Trust, is_temporary};
+
+    #[test]
+    fn requests_carry_the_host_and_path_of_the_url() {
+        let url: &'static NodeUrl = Box::leak(Box::new("http://chat.test/chat/".parse().unwrap()));
+        let target = Target { url: Some(url), ..Target::new(([127, 0, 0, 1], 80).into()) };
+        let request = Api::anonymous(target).request(Method::GET, "/v1/server", None, None).unwrap();
+        assert_eq!((request.uri().path(), request.headers()[header::HOST].as_bytes()), ("/chat/v1/server", &b"chat.test"[..]));
+        let upgrade = crate::client::handshake::Upgrade::Node(schema::wire::Format::Json).request(&target);
+        assert!(upgrade.starts_with("GET /chat/v1/ws?") && upgrade.contains("Host: chat.test\r\n"), "{upgrade}");
+    }
 
     #[tokio::test]
     async fn connection_rejected_before_the_request_is_a_temporary_error() {

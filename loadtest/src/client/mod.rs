@@ -16,6 +16,7 @@ mod retry;
 mod socket;
 mod stream;
 mod trust;
+mod url;
 
 use std::io;
 use std::time::Duration;
@@ -38,6 +39,7 @@ pub(crate) use retry::Retries;
 pub use socket::{Received, Socket};
 pub use stream::Stream;
 pub use trust::{Tls, Trust};
+pub use url::NodeUrl;
 
 use crate::history::{Clock, Recorder};
 use driver::{Command, Driver};

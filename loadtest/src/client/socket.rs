@@ -40,7 +40,7 @@ impl Socket {
     pub async fn open(target: Target, format: Format) -> Result<Self, Error> {
         let mut stream = target.connect().await?;
         let upgrade = Upgrade::Node(format);
-        stream.write_all(upgrade.request(target.host()).as_bytes()).await.map_err(Error::Lost)?;
+        stream.write_all(upgrade.request(&target).as_bytes()).await.map_err(Error::Lost)?;
         stream.flush().await.map_err(Error::Lost)?;
         let mut incoming = Incoming::with_buffer(BytesMut::with_capacity(UPGRADE_READ_BYTES));
         loop {

@@ -30,6 +30,11 @@ pub struct Tls {
 }
 
 impl Tls {
+    /// Returns the same configuration for a server with another name.
+    pub(crate) fn for_name(&self, name: &str) -> Result<&'static Self, String> {
+        Ok(Box::leak(Box::new(Self { config: Arc::clone(&self.config), name: server_name(name)? })))
+    }
+
     pub(crate) fn connection(&self) -> std::io::Result<rustls::ClientConnection> {
         rustls::ClientConnection::new(Arc::clone(&self.config), self.name.clone()).map_err(std::io::Error::other)
     }
@@ -51,7 +56,7 @@ impl Trust {
     }
 
     pub fn build(&self) -> Result<&'static Tls, String> {
-        let name = ServerName::try_from(self.name.clone()).map_err(|_| format!("`{}` is not a valid server name", self.name))?;
+        let name = server_name(&self.name)?;
         let provider = Arc::new(aws_lc_rs::default_provider());
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
         let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
@@ -61,6 +66,10 @@ impl Trust {
         };
         Ok(Box::leak(Box::new(Tls { config: Arc::new(config), name })))
     }
+}
+
+fn server_name(name: &str) -> Result<ServerName<'static>, String> {
+    ServerName::try_from(name.to_owned()).map_err(|_| format!("`{name}` is not a valid server name"))
 }
 
 fn verifier(pem: &str) -> Result<Verifier, String> {

@@ -103,7 +103,7 @@ impl Connection {
             _ => {}
         }
         let tls = target.tls.map(Tls::connection).transpose()?.map(Box::new);
-        let request = transport.upgrade().map(|upgrade| upgrade.request(target.host())).unwrap_or_default();
+        let request = transport.upgrade().map(|upgrade| upgrade.request(&target)).unwrap_or_default();
         Ok(Self { socket, tls, transport, is_upgrading: !request.is_empty(), tail: Vec::new(), out: request.as_str().into() })
     }
 

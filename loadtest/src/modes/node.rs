@@ -6,21 +6,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use futures_util::future::join_all;
+use tokio::net::{TcpStream, lookup_host};
 
-use crate::client::{Target, Trust};
+use crate::client::{NodeUrl, Target, Trust};
 use crate::cluster::{ClusterSpec, Database, LocalCluster};
 use crate::deployment::ServerApi;
 use crate::process::{self, ConfigOverride, Process, parse_override};
-use crate::run::{self, MonitoredNode, RemoteWorkers, WorkerKind, WorkerOptions};
+use crate::run::{self, MonitoredNode, RemoteWorkers, TargetConfig, WorkerKind, WorkerOptions};
 use crate::users::accepts_other_sources;
 
 // How to reach a running server.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Connection {
-    /// URL of a node or load balancer, such as https://chat.example.com; defaults to the `cargo xtask up` node. Without --cluster or an
-    /// API key, multiple nodes are treated as independent, with users and rooms divided among them
-    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", value_parser = parse_node_address, value_delimiter = ',')]
-    pub node: Vec<Address>,
+    /// URL of a node or load balancer, such as https://example.com/chat; defaults to the `cargo xtask up` node. All addresses of a name
+    /// get load. Without --cluster or an API key, URLs with one address each are independent nodes, with users and rooms divided among them
+    #[arg(long, value_name = "URL", default_value = "127.0.0.1:8080", value_delimiter = ',')]
+    pub node: Vec<NodeUrl>,
     /// PEM file of trusted CA certificates; defaults to the system roots
     #[arg(long, value_name = "FILE")]
     pub ca: Option<PathBuf>,
@@ -92,40 +94,63 @@ impl Connection {
         Ok(Some(key))
     }
 
-    /// Fails if a node does not accept connections.
+    /// Returns a target for each reachable address. Fails if a URL has none.
     pub async fn targets(&self) -> Result<Vec<Target>> {
-        for Address { socket: address, .. } in &self.node {
-            let connect_result = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await;
+        let trust = self.trust()?;
+        let mut config = TargetConfig { nodes: Vec::new(), urls: Vec::new(), is_cluster: false, sources: None, trust };
+        for url in &self.node {
+            let resolved = lookup_host((url.host.as_str(), url.port)).await.with_context(|| format!("cannot resolve {}", url.host))?;
+            let reachable = reachable(resolved.collect()).await;
             ensure!(
-                connect_result.is_ok_and(|connected| connected.is_ok()),
-                "cannot connect to {address}; start a node with `cargo xtask up`, choose another with --node, or use --start"
+                !reachable.is_empty(),
+                "cannot connect to {}; start a node with `cargo xtask up`, choose another with --node, or use --start",
+                url.authority()
             );
+            config.urls.extend(reachable.iter().map(|_| url.clone()));
+            config.nodes.extend(reachable);
         }
-        let tls = self.trust()?.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
-        Ok(self.node.iter().map(|address| Target { tls, ..Target::new(address.socket) }).collect())
+        Ok(config.build()?.all().to_vec())
     }
 
     /// Fails only if no node accepts connections.
     pub(crate) async fn reachable_targets(&self) -> Result<Vec<Target>> {
         let mut reachable = Vec::new();
-        for address in &self.node {
-            let single = Self { node: vec![address.clone()], ..self.clone() };
+        for url in &self.node {
+            let single = Self { node: vec![url.clone()], ..self.clone() };
             reachable.extend(single.targets().await.unwrap_or_default());
         }
         if reachable.is_empty() { self.targets().await } else { Ok(reachable) }
     }
 
-    /// Returns the TLS trust settings, or `None` for plain HTTP. Fails if the nodes differ in scheme or TLS host name.
+    /// Returns the TLS trust settings, or `None` for plain HTTP. Fails if the nodes differ in scheme.
     fn trust(&self) -> Result<Option<Trust>> {
-        let name = &self.node[0].tls;
-        ensure!(
-            self.node.iter().all(|node| node.tls == *name),
-            "all nodes must use the same scheme and, with https://, the same host name"
-        );
-        let Some(name) = name else { return Ok(None) };
-        let trust = if self.insecure_any_certificate { Ok(Trust::insecure(name)) } else { Trust::of(name, self.ca.as_deref()) };
+        let NodeUrl { is_tls, host, .. } = &self.node[0];
+        ensure!(self.node.iter().all(|url| url.is_tls == *is_tls), "all nodes must use the same scheme");
+        if !is_tls {
+            return Ok(None);
+        }
+        let trust = if self.insecure_any_certificate { Ok(Trust::insecure(host)) } else { Trust::of(host, self.ca.as_deref()) };
         Ok(Some(trust.map_err(anyhow::Error::msg)?))
     }
+}
+
+/// Returns the addresses that accept connections, and warns of the others, which a client would skip too.
+/// It tries IPv6 only if IPv4 fails, because a node with both would otherwise get a double share.
+async fn reachable(mut addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
+    addresses.sort();
+    addresses.dedup();
+    for family in addresses.chunk_by(|one, other| one.is_ipv4() == other.is_ipv4()) {
+        let attempts = family.iter().map(|address| tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(*address)));
+        let results = family.iter().zip(join_all(attempts).await);
+        let open: Vec<_> = results.filter(|(_, result)| matches!(result, Ok(Ok(_)))).map(|(address, _)| *address).collect();
+        if !open.is_empty() {
+            for address in family.iter().filter(|address| !open.contains(address)) {
+                eprintln!("warning: cannot connect to {address}, so it gets no load");
+            }
+            return open;
+        }
+    }
+    Vec::new()
 }
 
 impl Options {
@@ -135,24 +160,6 @@ impl Options {
         ensure!(worker_options.total() > 0, "--workers or --join must be greater than 0");
         Ok(worker_options)
     }
-}
-
-/// A node's socket address, and its host name if it uses TLS.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Address {
-    socket: SocketAddr,
-    tls: Option<String>,
-}
-
-/// Accepts an `http://` or `https://` URL, or a bare `host:port`.
-fn parse_node_address(text: &str) -> Result<Address, String> {
-    let Some(rest) = text.strip_prefix("https://") else { return Ok(Address { socket: parse_address(text)?, tls: None }) };
-    let host = rest.trim_end_matches('/');
-    let (name, port) = match host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()) {
-        Some((name, _)) => (name, ""),
-        None => (host, ":443"),
-    };
-    Ok(Address { socket: parse_address(&format!("{host}{port}"))?, tls: Some(name.trim_matches(['[', ']']).to_owned()) })
 }
 
 /// Resolves `host:port`.
@@ -188,6 +195,8 @@ pub struct TargetNodes {
     /// The values of `--admin`, whose addresses can change during a run.
     pub admin_names: Vec<String>,
     pub api_key: Option<String>,
+    /// Whether users may connect to any of the nodes.
+    pub is_cluster: bool,
     folder: Option<tempfile::TempDir>,
 }
 
@@ -203,17 +212,20 @@ impl TargetNodes {
             admins.extend(resolve_all(admin).map_err(|error| anyhow::anyhow!("--admin {admin}: {error}"))?);
         }
         let addresses: Vec<_> = running.iter().map(|target| target.node).collect();
-        // The process behind a port may be a proxy, so metrics take precedence.
-        let nodes: Vec<_> = addresses.iter().filter(|_| admins.is_empty()).filter_map(|it| MonitoredNode::find_local(*it)).collect();
+        // The metrics also cover the nodes on other machines, so they take precedence.
+        let nodes = if admins.is_empty() { MonitoredNode::find_local(&addresses) } else { Vec::new() };
+        // The addresses of one name serve the same users.
+        let is_cluster = options.is_cluster || api_key.is_some() || running.len() > connection.node.len();
         let run = run::Options {
             addresses,
+            urls: running.iter().filter_map(|target| target.url.cloned()).collect(),
             trust: connection.trust()?,
             nodes: nodes.clone(),
             workers,
             spreads_sources: accepts_other_sources(running[0]).await,
             ..run::Options::new(mode, running[0].node)
         };
-        Ok(Self { nodes, options: run, running, admins, admin_names: options.admin.clone(), api_key, folder: None })
+        Ok(Self { nodes, options: run, running, admins, admin_names: options.admin.clone(), api_key, is_cluster, folder: None })
     }
 
     pub async fn prepare(options: &Options, mode: &str) -> Result<Self> {
@@ -272,7 +284,8 @@ impl TargetNodes {
         let diagnosed = if DIAGNOSED_MODES.contains(&mode) { &nodes[..] } else { &[] };
         let admins = MonitoredNode::read_each(diagnosed, Process::admin_address).await?;
         let api_key = if needs_api_key { Some(nodes[0].process().await?.create_api_key(ServerApi::SCOPES).await?) } else { None };
-        Ok(Self { nodes, options: run, running: Vec::new(), admins, admin_names: Vec::new(), api_key, folder: Some(folder) })
+        let is_cluster = options.is_cluster || needs_api_key;
+        Ok(Self { nodes, options: run, running: Vec::new(), admins, admin_names: Vec::new(), api_key, is_cluster, folder: Some(folder) })
     }
 
     /// Appends the end of the first node's log to `error`, if the harness started that node.
@@ -297,9 +310,15 @@ mod tests {
             assert_eq!(parse_address(text), Ok(([127, 0, 0, 1], 8080).into()), "{text}");
         }
         assert!(parse_address("127.0.0.1").unwrap_err().contains("such as 127.0.0.1:8080"));
-        let node = parse_node_address("https://localhost:8443/").unwrap();
-        assert_eq!((node.socket.port(), node.tls.as_deref()), (8443, Some("localhost")));
-        assert_eq!(parse_node_address("https://localhost").unwrap().socket.port(), 443);
-        assert_eq!(parse_node_address("http://localhost:8080").unwrap().tls, None);
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn every_address_that_accepts_connections_is_used_once() {
+        let listeners = ["127.0.0.2:0", "127.0.0.3:0"].map(|address| std::net::TcpListener::bind(address).unwrap());
+        let [first, second] = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
+        let closed = std::net::TcpListener::bind("127.0.0.4:0").unwrap().local_addr().unwrap();
+        assert_eq!(reachable(vec![second, closed, first, second]).await, [first, second]);
+        assert!(reachable(vec![closed]).await.is_empty());
     }
 }

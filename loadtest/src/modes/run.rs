@@ -47,7 +47,7 @@ impl ScenarioOptions {
 /// Scenario overrides.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct ScenarioOverrides {
-    /// Override the number of users; accounts and rooms are adjusted to fit
+    /// Override the number of users; the number of rooms changes with the accounts
     #[arg(long, value_name = "N")]
     pub users: Option<u32>,
     /// Override the number of rooms of the first size
@@ -70,18 +70,16 @@ pub struct ScenarioOverrides {
 impl ScenarioOverrides {
     /// Fails if the resulting scenario is invalid.
     pub fn apply(&self, mut scenario: Scenario) -> Result<Scenario> {
+        let accounts_before = scenario.population.accounts();
         if let Some(users) = self.users {
             scenario.set_users(users);
         }
         if let Some(accounts) = self.accounts {
             scenario.population.accounts = Some(accounts);
         }
+        scenario.scale_rooms(if self.users.is_some() { accounts_before } else { scenario.population.accounts() });
         if let (Some(count), Some(rooms)) = (self.rooms, scenario.rooms.first_mut()) {
             rooms.count = count;
-        }
-        let accounts = scenario.population.accounts();
-        for rooms in &mut scenario.rooms {
-            rooms.members = rooms.members.min(accounts);
         }
         if let (Some(duration), Some(last)) = (self.duration, scenario.phase.last_mut()) {
             last.duration = duration;
@@ -148,4 +146,22 @@ async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
     let (run, nodes) = session.sample(started.notified(), run::run_on(scenario, &targets.options, deployment, &on_event)).await;
     let run = run?;
     Ok(RunReport { diagnosis: Diagnosis::new(&run, nodes, warnings.clone()), ..run })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_number_of_rooms_follows_the_number_of_users() {
+        let rooms = |name: &str, users: u32, rooms: Option<u32>| {
+            let overrides = ScenarioOverrides { users: Some(users), rooms, ..ScenarioOverrides::default() };
+            let scenario = overrides.apply(built_in(name).unwrap()).unwrap();
+            scenario.rooms.iter().map(|rooms| (rooms.count, rooms.members.total())).collect::<Vec<_>>()
+        };
+        assert_eq!(rooms("product", 5_000, None), [(2_500, 2), (500, 20)]);
+        assert_eq!(rooms("product", 12, None), [(6, 2), (2, 12)]);
+        assert_eq!(rooms("product", 200, Some(7)), [(7, 2), (20, 20)]);
+        assert_eq!(rooms("live-event", 5_000, None)[0], (1, 50));
+    }
 }

@@ -65,10 +65,14 @@ impl Session {
         configure(&mut targets.options);
         targets.options.stop = stop.clone();
         let has_key = targets.api_key.is_some();
-        let scenario = run::fit_to_nodes(&scenario, &targets.options, node.is_cluster || has_key, has_key)?;
+        let scenario = run::fit_to_nodes(&scenario, &targets.options, targets.is_cluster, has_key)?;
         ensure!(has_key || !scenario.needs_api_key(), "rooms with `viewers` require --api-key-file");
-        let deployment = Deployment::new(&scenario, targets.api_key.clone(), node.is_cluster || has_key);
-        let warnings = stop.cancel_on_request(check_server(&scenario, &targets, &deployment)).await?;
+        let deployment = Deployment::new(&scenario, targets.api_key.clone(), targets.is_cluster);
+        let mut warnings = stop.cancel_on_request(check_server(&scenario, &targets, &deployment)).await?;
+        let idle = crate::plan::idle_users(&scenario);
+        if idle > 0 {
+            warnings.push(format!("{idle} of {} users are in no room and stay idle; add rooms to the scenario", scenario.population.users));
+        }
         Ok(Self { scenario, targets, deployment, warnings })
     }
 

@@ -100,10 +100,6 @@ async fn run_steps(
     }
     let mut copies = Copies::new(&session.scenario);
     let unit = session.scenario.population.users;
-    let idle = copies.idle_users();
-    if idle > 0 {
-        session.warnings.push(format!("{idle} of every {unit} users are in no room and stay idle; add rooms to the scenario"));
-    }
     session.begin().await?;
     // All steps share one clock, so that their request IDs differ.
     let started_us = run::unix_us();

@@ -25,6 +25,14 @@ pub(crate) fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {
         * f64::from(scenario.population.users)
 }
 
+/// Counts the users whose persona acts, but who have no room to act in.
+pub(crate) fn idle_users(scenario: &Scenario) -> usize {
+    let population = Population::of(scenario);
+    let acts: Vec<_> = scenario.persona.values().map(|persona| persona.per_minute > 0.0).collect();
+    let acting = (0..scenario.population.users).filter(|user| acts[usize::from(population.personas[*user as usize])]);
+    acting.filter(|user| population.rooms_of(*user).is_empty()).count()
+}
+
 /// An action that a user is scheduled to perform.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PlannedAction {
@@ -36,7 +44,7 @@ pub struct PlannedAction {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// Performs the action `deed` in a room. `bytes` is the text length, if the action has a text.
+    /// Performs an action in a room. `bytes` is the size of its file or text, if it has one.
     Act { action: ActionKind, room: u32, bytes: u32 },
     /// Goes offline for `us` microseconds.
     Offline { us: u64 },
@@ -146,7 +154,7 @@ impl Plan {
         let sampler = &self.personas[usize::from(self.population.personas[schedule.user as usize])];
         let kind = sampler.kinds[sampler.weights.choose(&mut schedule.random)?];
         let room = self.population.choose_room(user, &mut schedule.random);
-        let (min, max) = sampler.persona.text_bytes.bounds();
+        let (min, max) = sampler.persona.bytes(kind).bounds();
         let bytes = schedule.random.between(min, max);
         schedule.load_us += sampler.think_time_us(&mut schedule.random)?;
         self.schedule_next_action(index);

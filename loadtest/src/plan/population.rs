@@ -3,7 +3,7 @@
 use std::collections::{HashSet, VecDeque};
 
 use super::random::{Random, Weights};
-use crate::scenario::Scenario;
+use crate::scenario::{Members, Scenario};
 
 #[derive(Clone, Debug, Default)]
 pub struct Population {
@@ -38,15 +38,22 @@ impl Population {
     pub(crate) fn for_worker(scenario: &Scenario, worker: u32, workers: u32) -> Self {
         let accounts = scenario.population.accounts();
         let nodes = scenario.population.nodes();
+        let personas = assign_personas(scenario);
         let mut rooms = Vec::new();
         for (index, room_spec) in scenario.rooms.iter().enumerate() {
+            let quotas = quotas(scenario, &room_spec.members);
             // Every node draws the same numbers, so its rooms do not depend on how many other nodes there are.
-            let mut draws: Vec<_> = (0..nodes).map(|_| (VecDeque::new(), Random::of(scenario.seed, 1_000 + index as u64))).collect();
+            let new_draw = || (vec![VecDeque::new(); quotas.len()], Random::of(scenario.seed, 1_000 + index as u64));
+            let mut draws: Vec<_> = (0..nodes).map(|_| new_draw()).collect();
             for rank in 1..=room_spec.count {
                 let node = (rank - 1) % nodes;
-                let node_accounts = (node..accounts).step_by(nodes as usize);
-                let (queue, random) = &mut draws[node as usize];
-                let members = pick_members(queue, room_spec.members, node_accounts, random);
+                let (queues, random) = &mut draws[node as usize];
+                let mut members = Vec::with_capacity(room_spec.members.total() as usize);
+                for ((persona, count), queue) in quotas.iter().zip(queues) {
+                    let is_eligible = |account: &u32| persona.is_none_or(|persona| personas[*account as usize] == persona);
+                    let eligible = (node..accounts).step_by(nodes as usize).filter(is_eligible);
+                    members.extend(pick_members(queue, *count, eligible, random));
+                }
                 rooms.push(Room { members, node, weight: room_spec.weight / f64::from(rank.div_ceil(nodes)).powf(room_spec.zipf) });
             }
         }
@@ -55,7 +62,7 @@ impl Population {
             let own_members = room.members.iter().filter(|account| *account % workers == worker);
             own_members.for_each(|account| rooms_of[(account / workers) as usize].push(number as u32));
         }
-        Self { personas: assign_personas(scenario), rooms, rooms_of, nodes, accounts, stride: workers }
+        Self { personas, rooms, rooms_of, nodes, accounts, stride: workers }
     }
 
     pub fn accounts(&self) -> u32 {
@@ -89,6 +96,17 @@ impl Population {
     }
 }
 
+/// Returns how many members a room takes from each persona, where `None` stands for any persona.
+fn quotas(scenario: &Scenario, members: &Members) -> Vec<(Option<u16>, u32)> {
+    match members {
+        Members::Any(count) => vec![(None, *count)],
+        Members::ByPersona(counts) => {
+            let names = (0..).zip(scenario.persona.keys());
+            names.filter_map(|(persona, name)| Some((Some(persona), *counts.get(name)?))).collect()
+        }
+    }
+}
+
 /// Picks `count` distinct accounts. Every account is picked once before any is picked again.
 fn pick_members(queue: &mut VecDeque<u32>, count: u32, accounts: impl Iterator<Item = u32> + Clone, random: &mut Random) -> Vec<u32> {
     let mut members = Vec::with_capacity(count as usize);
@@ -111,18 +129,24 @@ fn pick_members(queue: &mut VecDeque<u32>, count: u32, accounts: impl Iterator<I
     members
 }
 
-/// Assigns personas in exact proportion to their shares, in random order.
+/// Returns each user's persona. Rooms hold accounts, so if they name personas, all users of an account have the same one, and every node
+/// has all personas in proportion.
 fn assign_personas(scenario: &Scenario) -> Vec<u16> {
     let users = scenario.population.users;
-    let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();
-    let mut personas = Vec::with_capacity(users as usize);
-    let mut cumulative = 0.0;
-    for (index, persona) in scenario.persona.values().enumerate() {
-        cumulative += persona.share / total_share * f64::from(users);
-        let end = (cumulative.round() as usize).min(users as usize);
-        personas.resize(end.max(personas.len()), index as u16);
+    if !scenario.has_rooms_by_persona() {
+        return shuffled_personas(scenario, users);
     }
-    personas.resize(users as usize, scenario.persona.len().saturating_sub(1) as u16);
+    let accounts = scenario.population.accounts();
+    let nodes = scenario.population.nodes();
+    let on_node: Vec<_> = (0..nodes).map(|node| shuffled_personas(scenario, accounts.saturating_sub(node).div_ceil(nodes))).collect();
+    let of_account = |account: u32| on_node[(account % nodes) as usize][(account / nodes) as usize];
+    (0..users).map(|user| of_account(user % accounts)).collect()
+}
+
+/// Returns `total` personas in exact proportion to their shares, in random order.
+fn shuffled_personas(scenario: &Scenario, total: u32) -> Vec<u16> {
+    let counts = (0..).zip(scenario.persona_counts(total));
+    let mut personas: Vec<u16> = counts.flat_map(|(persona, count)| std::iter::repeat_n(persona, count as usize)).collect();
     Random::of(scenario.seed, 999).shuffle(&mut personas);
     personas
 }

@@ -86,7 +86,7 @@ fn users_act_only_in_their_own_rooms() {
 fn room_popularity_follows_the_zipf_distribution() {
     let mut scenario = scenario("");
     scenario.rooms.truncate(1);
-    scenario.rooms[0].members = 100;
+    scenario.rooms[0].members = crate::scenario::Members::Any(100);
     let mut counts: HashMap<u32, f64> = HashMap::new();
     for action in Plan::of(&scenario, 0, 1) {
         let Activity::Act { room, .. } = action.activity else { continue };
@@ -128,4 +128,51 @@ fn a_worker_that_keeps_only_its_own_room_lists_has_the_same_plan() {
         assert!(whole.users().all(|user| part.population().rooms_of(user) == whole.population().rooms_of(user)));
         assert_eq!(part.collect::<Vec<_>>(), whole.collect::<Vec<_>>());
     }
+}
+
+fn marketplace() -> Scenario {
+    let text = "name = \"x\"\npopulation = { users = 100, accounts = 50 }\nphase = [{ name = \"p\", duration = \"60s\" }]\n\
+                rooms = [{ count = 40, members = { buyer = 1, seller = 1 } }]\n\
+                persona.buyer = { share = 4, per_minute = 6, actions = { post = 1 } }\n\
+                persona.seller = { per_minute = 6, actions = { upload = 1 }, upload_bytes = { min = 1000, max = 2000 } }\n";
+    Scenario::read(text).unwrap()
+}
+
+#[test]
+fn rooms_take_their_members_evenly_from_the_named_personas() {
+    let population = Population::of(&marketplace());
+    for room in &population.rooms {
+        assert_eq!(room.members.iter().map(|account| population.personas[*account as usize]).collect::<Vec<_>>(), [0, 1]);
+    }
+    for (user, persona) in (0..).zip(&population.personas) {
+        assert_eq!(population.rooms_of(user).len(), [1, 4][usize::from(*persona)]);
+    }
+}
+
+#[test]
+fn copies_of_rooms_by_persona_have_the_same_members() {
+    let one = Population::of(&marketplace());
+    for (number, room) in Population::of(&marketplace().copies(3)).rooms.iter().enumerate() {
+        assert_eq!(room.members.iter().map(|account| account / 3).collect::<Vec<_>>(), one.rooms[number / 3].members);
+    }
+}
+
+#[test]
+fn uploads_have_their_own_size() {
+    let sizes = Plan::of(&marketplace(), 0, 1).filter_map(|planned| match planned.activity {
+        Activity::Act { action: ActionKind::Upload, bytes, .. } => Some(bytes),
+        _ => None,
+    });
+    let sizes: Vec<_> = sizes.collect();
+    assert!(!sizes.is_empty() && sizes.iter().all(|bytes| (1_000..=2_000).contains(bytes)), "{sizes:?}");
+}
+
+#[test]
+fn users_who_would_act_but_have_no_room_are_idle() {
+    let mut scenario = marketplace();
+    assert_eq!(idle_users(&scenario), 0);
+    scenario.rooms[0].count = 10;
+    assert_eq!(idle_users(&scenario), 60);
+    scenario.persona.get_mut("buyer").unwrap().per_minute = 0.0;
+    assert_eq!(idle_users(&scenario), 0);
 }

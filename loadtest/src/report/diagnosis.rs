@@ -42,13 +42,16 @@ pub struct NodeMetrics {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeSample {
     pub at_s: f64,
-    /// Percentage of one core, over the last 5 to 10 s.
+    /// Percentage of one core.
     pub cpu_percent: Option<f64>,
     /// One per core by default.
     pub io_workers: u32,
     /// Mean timer delay or I/O loop duration, whichever is longer.
     pub lag_ms: f64,
     pub memory_bytes: u64,
+    /// That of the container or machine, or `limits.memory_bytes`; 0 if unknown.
+    #[serde(default)]
+    pub memory_limit_bytes: u64,
     /// The fullest queue; `memory` and `open_files` count as queues.
     pub queue: String,
     pub queue_percent: f64,

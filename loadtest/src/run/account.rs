@@ -125,7 +125,8 @@ mod tests {
         let (address, node) = crate::fixtures::http_server(vec![None, Some((200, tokens(2)))]);
         let device = DeviceId(Uuid::now_v7());
         let user = TestUser { name: "ada".to_owned(), device, tokens: serde_json::from_value(tokens(1)).unwrap() };
-        let targets = TargetConfig { nodes: vec![address], is_cluster: false, sources: None, trust: None }.build().unwrap();
+        let targets =
+            TargetConfig { nodes: vec![address], urls: Vec::new(), is_cluster: false, sources: None, trust: None }.build().unwrap();
         let accounts = Accounts::new(vec![(7, user)], targets);
         let renew = || accounts.token_valid_for(7, Target::new(address), 1);
         let (first, second) = tokio::join!(renew(), renew());

@@ -46,11 +46,6 @@ impl Copies {
         (self.population.accounts() * count, self.population.rooms.len() as u32 * count)
     }
 
-    /// The users of one copy who are in no room.
-    pub(crate) fn idle_users(&self) -> usize {
-        (0..self.scenario.population.users).filter(|user| self.population.rooms_of(*user).is_empty()).count()
-    }
-
     /// Creates what is missing for `Scenario::copies(count)`. No request of an earlier step may still be in progress.
     pub async fn create(&mut self, count: u32, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<()> {
         let target = target_config(options, true).build()?.node(options.addresses[0]);
@@ -139,14 +134,6 @@ fn interleave<T: Clone>(items: &[T], each: usize, count: u32) -> Vec<T> {
 mod tests {
     use super::*;
     use crate::scenario::built_in;
-
-    #[test]
-    fn users_beyond_the_rooms_are_idle() {
-        let mut scenario = built_in("example").unwrap();
-        assert_eq!(Copies::new(&scenario).idle_users(), 0);
-        scenario.population.users = 1_000;
-        assert!((800..=900).contains(&Copies::new(&scenario).idle_users()));
-    }
 
     #[test]
     fn the_plan_of_any_number_of_copies_has_the_rooms_that_were_created() {

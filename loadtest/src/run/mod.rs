@@ -46,6 +46,7 @@ pub(crate) use fleet::KEY_ENV;
 pub use fleet::{RemoteWorkers, WorkerKind, WorkerOptions, join};
 pub use nodes::MonitoredNode;
 pub use stop::StopSignal;
+pub(crate) use targets::TargetConfig;
 
 pub(crate) use build_report::machine;
 pub(crate) use clock::{RunClock, unix_us};
@@ -77,6 +78,8 @@ pub struct Options {
     pub mode: String,
     /// The nodes' addresses. Unless they form a cluster, users and rooms are divided among them, and node faults hit the first one.
     pub addresses: Vec<SocketAddr>,
+    /// The URL of each address. It is empty if the harness started the nodes.
+    pub urls: Vec<crate::client::NodeUrl>,
     /// Whether users connect to local nodes from many loopback addresses.
     pub spreads_sources: bool,
     /// TLS trust settings; `None` disables TLS.
@@ -109,9 +112,10 @@ impl Options {
         Self {
             mode: mode.to_owned(),
             addresses: vec![address],
+            urls: Vec::new(),
             spreads_sources: true,
             trust: None,
-            nodes: MonitoredNode::find_local(address).into_iter().collect(),
+            nodes: MonitoredNode::find_local(&[address]),
             local_cluster: None,
             config: Vec::new(),
             workers: WorkerOptions { workers: 1, kind: WorkerKind::Process, remote: None },

@@ -1,7 +1,8 @@
 //! Monitors node processes, started by the harness or found by their port, and injects process faults. Remote nodes are not monitored.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -21,6 +22,8 @@ use crate::users::{self, TestUser};
 const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// Memory has settled once it has not fallen for this long.
 const SETTLE_TIME: Duration = Duration::from_secs(4);
+
+const IO_THREAD_PREFIX: &str = "io-worker-";
 
 /// A local node process. Faults can be injected only if the harness started it.
 #[derive(Clone)]
@@ -60,10 +63,13 @@ impl MonitoredNode {
         self.pid.load(Ordering::Relaxed)
     }
 
-    /// Finds the local process that listens on `address`, if permissions allow inspecting it.
-    pub(crate) fn find_local(address: SocketAddr) -> Option<Self> {
-        let pid = listening_pid(address)?;
-        Some(Self { name: format!("node (process {pid})"), pid: Arc::new(AtomicU32::new(pid)), process: None, version: None })
+    /// Finds the node processes that listen on `addresses`. Returns none unless every address is a node on this machine that may be
+    /// inspected, because a proxy's usage, or that of some nodes, would be taken for the cost of the whole load.
+    pub(crate) fn find_local(addresses: &[SocketAddr]) -> Vec<Self> {
+        let pids: Option<BTreeSet<u32>> = addresses.iter().map(|address| listening_pid(*address).filter(|pid| is_node(*pid))).collect();
+        let node =
+            |pid: u32| Self { name: format!("node (process {pid})"), pid: Arc::new(AtomicU32::new(pid)), process: None, version: None };
+        pids.into_iter().flatten().map(node).collect()
     }
 
     /// Creates `count` users through the node's CLI. The harness must have started the node.
@@ -229,15 +235,31 @@ impl Reading {
     }
 }
 
+/// Whether the process has a node's I/O workers. The name of its binary proves nothing.
+fn is_node(pid: u32) -> bool {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    threads.filter_map(|thread| fs::read_to_string(thread.path().join("comm")).ok()).any(|name| name.starts_with(IO_THREAD_PREFIX))
+}
+
+/// Formats an address as /proc/net/tcp does: in hexadecimal words of the machine's byte order.
+fn proc_address(ip: IpAddr, port: u16) -> String {
+    let octets = match ip {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    };
+    let words: Vec<_> = octets.chunks(4).map(|it| format!("{:08X}", u32::from_ne_bytes([it[0], it[1], it[2], it[3]]))).collect();
+    format!("{}:{port:04X}", words.concat())
+}
+
 /// Finds the listening socket's inode in /proc/net/tcp, and then the process that has it open.
 fn listening_pid(address: SocketAddr) -> Option<u32> {
-    let table = fs::read_to_string(if address.is_ipv4() { "/proc/net/tcp" } else { "/proc/net/tcp6" }).ok()?;
-    let port = format!(":{:04X}", address.port());
-    let listening = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
-    let inode = listening
-        .filter(|fields| fields.len() > 9 && fields[1].ends_with(&port) && fields[3] == "0A")
-        .map(|fields| fields[9].to_owned())
-        .next()?;
+    // Only an address of this machine can be bound. A local node may have the same port as a remote one.
+    UdpSocket::bind((address.ip(), 0)).ok()?;
+    let table = ["/proc/net/tcp", "/proc/net/tcp6"].map(|path| fs::read_to_string(path).unwrap_or_default()).concat();
+    let wanted = [address.ip(), IpAddr::from([0u8; 4]), IpAddr::from([0u8; 16])].map(|ip| proc_address(ip, address.port()));
+    let sockets = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+    let listening: Vec<_> = sockets.filter(|fields| fields.len() > 9 && fields[3] == "0A").collect();
+    let inode = wanted.iter().find_map(|wanted| listening.iter().find(|fields| fields[1] == wanted.as_str()))?[9];
     let socket = format!("socket:[{inode}]");
     let processes = fs::read_dir("/proc").ok()?.flatten();
     let mut pids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
@@ -251,11 +273,16 @@ fn listening_pid(address: SocketAddr) -> Option<u32> {
 mod tests {
     use super::*;
 
+    #[cfg(target_os = "linux")]
     #[test]
-    fn a_listening_process_is_found_by_its_port() {
-        let listening = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let found = MonitoredNode::find_local(listening.local_addr().unwrap()).unwrap();
-        assert_eq!(found.pid.load(Ordering::Relaxed), std::process::id());
-        assert!(!found.is_managed() && !found.has_exited());
+    fn a_listening_process_is_found_by_its_address_and_measured_only_if_it_is_a_node() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let other = SocketAddr::from(([127, 0, 0, 2], address.port()));
+        assert_eq!([address, other].map(listening_pid), [Some(std::process::id()), None]);
+        assert!(MonitoredNode::find_local(&[address]).is_empty());
+        let worker = std::thread::Builder::new().name(format!("{IO_THREAD_PREFIX}0"));
+        let find = move || [[address, address], [address, other]].map(|addresses| MonitoredNode::find_local(&addresses).len());
+        assert_eq!(worker.spawn(find).unwrap().join().unwrap(), [1, 0]);
     }
 }

@@ -40,9 +40,9 @@ pub struct Prepared {
 
 /// Each run uses different source addresses, because the sign-up limit per address lasts for hours.
 pub(super) fn target_config(options: &Options, is_cluster: bool) -> TargetConfig {
-    let is_local = options.addresses.iter().all(|address| address.ip().is_loopback());
+    let is_local = options.addresses.iter().all(|address| address.is_ipv4() && address.ip().is_loopback());
     let sources = (is_local && options.spreads_sources).then(|| rand::random_range(0..10_000_000));
-    TargetConfig { nodes: options.addresses.clone(), is_cluster, sources, trust: options.trust.clone() }
+    TargetConfig { nodes: options.addresses.clone(), urls: options.urls.clone(), is_cluster, sources, trust: options.trust.clone() }
 }
 
 /// Creates the accounts and rooms that the plan assigns to each independent node. A cluster is set up through its first node.
@@ -61,7 +61,7 @@ pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deploy
         |step, count: &AtomicU32, total| on_event(RunEvent::Preparing { step, done: count.fetch_add(1, Ordering::Relaxed) + 1, total });
     let on_sign_up = |_| progress("signing up", &signed_up, population.accounts());
     let on_room_created = |_| progress("creating rooms", &rooms_created, population.rooms.len() as u32);
-    let target = |node: u32| targets.node(options.addresses[node as usize]);
+    let target = |node: u32| targets.all()[node as usize];
     let create_users = async |node: u32| {
         let count = population.accounts_on(node).len() as u32;
         match options.nodes.get(node as usize).filter(|_| options.nodes.iter().all(MonitoredNode::is_managed)) {
@@ -106,8 +106,7 @@ pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deploy
 impl Prepared {
     /// Accounts and rooms that already exist on one local node, in the order of the plan. Their posts contain varied words.
     pub fn existing(accounts: Vec<TestUser>, rooms: Vec<(RoomId, u64)>, options: &Options) -> Self {
-        let target_config =
-            TargetConfig { nodes: options.addresses.clone(), is_cluster: false, sources: Some(0), trust: options.trust.clone() };
+        let target_config = TargetConfig { sources: Some(0), ..target_config(options, false) };
         Self {
             accounts,
             prefix: String::new(),

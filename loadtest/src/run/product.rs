@@ -24,7 +24,8 @@ use crate::measure::ActionKind;
 use crate::report::ViolationKind;
 
 const IN_FLIGHT_MAX: u64 = 10_000;
-const UPLOAD_BYTES: usize = 64 << 10;
+/// The size of the text that accompanies a file.
+const CAPTION_BYTES: u32 = 128;
 /// How long an acknowledged message may take to become visible. It is shorter than the wait for responses after the last phase.
 const VISIBLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Concurrent REST posts have no order, so each is the only message of its own sender. These senders are numbered above all users.
@@ -137,7 +138,7 @@ impl Action<'_> {
     }
 
     async fn upload(&self) -> Result<()> {
-        let mut content = vec![0; UPLOAD_BYTES];
+        let mut content = vec![0; self.bytes as usize];
         // The leading zeros keep the server from taking the file for an image.
         rand::fill(&mut content[16..]);
         let content = Bytes::from(content);
@@ -217,7 +218,8 @@ impl Action<'_> {
         // Delivery latency includes the generator's lag, but not the action's earlier requests.
         let lag_us = self.timing.actual_us - self.timing.intended_us;
         let marker = Marker { room: self.room, sender, number: 1, intended_us: self.shared.clock.now_us() - lag_us, lag_us };
-        body["text"] = marker.prose(self.bytes as usize).into();
+        let text_bytes = if self.kind == ActionKind::Upload { CAPTION_BYTES } else { self.bytes };
+        body["text"] = marker.prose(text_bytes as usize).into();
         self.shared.accounting.borrow_mut().counts.submitted += 1;
         let seq = self.call(Method::POST, path, Some(body)).await?["seq"].as_u64().context("the response has no `seq`")?;
         let mut accounting = self.shared.accounting.borrow_mut();

@@ -1,6 +1,5 @@
 //! Samples the metrics of the nodes' admin ports during a run.
 
-use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Mutex;
@@ -14,8 +13,6 @@ use crate::process::Metrics;
 use crate::report::diagnosis::{NodeMetrics, NodeSample};
 
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(5);
-/// A 0.3.0 node reports whole CPU seconds, so a node's CPU use is the mean over up to this many samples, and over at least half as many.
-const CPU_WINDOW: usize = 10;
 
 /// The counters of rejected work, and the setting behind each.
 const REJECTIONS: [(&str, &str); 9] = [
@@ -48,7 +45,11 @@ impl Metrics {
         let queues = queues.map(|(labels, used)| (labels.split('"').nth(1).unwrap_or_default(), used));
         let (queue, used) = queues.fold(open_files, |fullest, queue| if queue.1 > fullest.1 { queue } else { fullest });
         let store_ms = mean_ms("hubbub_actors_append_seconds").max(mean_ms("hubbub_store_fsync_seconds"));
+        let cpu_s = self.sum("process_cpu_seconds_total") - before.sum("process_cpu_seconds_total");
         NodeSample {
+            // A restart resets the counter.
+            cpu_percent: (cpu_s >= 0.0).then_some(cpu_s * 100.0 / elapsed_s),
+            memory_limit_bytes: self.sum("hubbub_memory_limit_bytes") as u64,
             io_workers: self.series("hubbub_edge_connections").count() as u32,
             lag_ms: mean_ms("hubbub_runtime_lag_seconds").max(mean_ms("hubbub_edge_turn_seconds")),
             memory_bytes: self.sum("process_resident_memory_bytes") as u64,
@@ -101,7 +102,6 @@ async fn sample_node(node: &mut NodeMetrics, sampled: &Mutex<Vec<SocketAddr>>, r
     let mut timer = interval(Duration::from_secs(1));
     timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut previous = None::<(f64, Metrics)>;
-    let mut cpu = VecDeque::new();
     loop {
         timer.tick().await;
         // A node that is down leaves a gap.
@@ -111,14 +111,9 @@ async fn sample_node(node: &mut NodeMetrics, sampled: &Mutex<Vec<SocketAddr>>, r
             continue;
         };
         let at_s = started.elapsed().as_secs_f64();
-        let cpu_s = scrape.sum("process_cpu_seconds_total");
         if let Some((before_s, before)) = &previous {
-            let oldest = cpu.back().filter(|(_, from_cpu_s)| cpu.len() >= CPU_WINDOW / 2 && *from_cpu_s <= cpu_s);
-            let cpu_percent = oldest.map(|(from_s, from_cpu_s)| (cpu_s - from_cpu_s) * 100.0 / (at_s - from_s));
-            node.samples.push(NodeSample { at_s, cpu_percent, ..scrape.since(before, at_s - before_s) });
+            node.samples.push(NodeSample { at_s, ..scrape.since(before, at_s - before_s) });
         }
-        cpu.push_front((at_s, cpu_s));
-        cpu.truncate(CPU_WINDOW);
         previous = Some((at_s, scrape));
     }
 }
@@ -135,6 +130,12 @@ mod tests {
         assert_eq!(next_address(second, &[second, new], &mut sampled), second);
         assert_eq!(next_address(first, &[second, new], &mut sampled), new);
         assert_eq!(next_address(second, &[new], &mut sampled), second);
+    }
+
+    #[test]
+    fn cpu_use_covers_one_interval_and_is_unknown_across_a_restart() {
+        let scrape = |cpu_s: f64| Metrics(format!("process_cpu_seconds_total {cpu_s}\n"));
+        assert_eq!([7.5, 0.25].map(|cpu_s| scrape(cpu_s).since(&scrape(7.0), 2.0).cpu_percent), [Some(25.0), None]);
     }
 
     #[test]

@@ -7,6 +7,7 @@ mod episodes;
 mod fault;
 mod headcount;
 mod log_time;
+mod members;
 mod position;
 mod span;
 mod validate;
@@ -22,6 +23,7 @@ pub(crate) use built_in::{built_in_names, built_in_text};
 pub(crate) use episodes::vary_faults;
 pub(crate) use fault::FaultRequirement;
 pub use fault::{FaultKind, FaultTarget};
+pub use members::Members;
 pub use span::Span;
 pub use validate::ScenarioError;
 pub(crate) use validate::USERS_MAX;
@@ -45,13 +47,30 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
     pub population: PopulationSpec,
+    /// Required unless the users only hold their connections.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rooms: Vec<Rooms>,
+    /// Without personas, the users only hold their connections.
+    #[serde(default = "default_personas")]
     pub persona: BTreeMap<String, Persona>,
     pub phase: Vec<Phase>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fault: Vec<Fault>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub threshold: Vec<Threshold>,
+}
+
+fn default_personas() -> BTreeMap<String, Persona> {
+    let idle = Persona {
+        share: 1.0,
+        per_minute: 0.0,
+        think: Think::default(),
+        actions: Actions::default(),
+        text_bytes: Bytes::default(),
+        upload_bytes: None,
+        flaps: None,
+    };
+    [("idle".to_owned(), idle)].into()
 }
 
 fn default_seed() -> u64 {
@@ -97,7 +116,7 @@ impl PopulationSpec {
 pub struct Rooms {
     pub count: u32,
     /// Accounts per room.
-    pub members: u32,
+    pub members: Members,
     /// Relative probability of choosing a room of this size.
     #[serde(default = "default_factor")]
     pub weight: f64,
@@ -133,12 +152,20 @@ pub struct Persona {
     /// Post size including its tracking marker; at least 64.
     #[serde(default)]
     pub text_bytes: Bytes,
+    /// File size of an `upload`; 64 KiB by default, and at most 16 MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upload_bytes: Option<Bytes>,
     /// Disconnect repeatedly, like an unstable mobile client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flaps: Option<Flaps>,
 }
 
 impl Persona {
+    /// The size of the file for an upload, and that of the text for any other action.
+    pub(crate) fn bytes(&self, action: ActionKind) -> Bytes {
+        if action == ActionKind::Upload { self.upload_bytes.unwrap_or(Bytes::Exactly(64 << 10)) } else { self.text_bytes }
+    }
+
     /// Each action's name and weight.
     pub(crate) fn weights(&self) -> impl Iterator<Item = (&str, f64)> {
         self.actions.weights.iter().map(|(name, weight)| (name.as_str(), *weight))
@@ -296,7 +323,7 @@ impl Scenario {
     pub(crate) fn copies(&self, count: u32) -> Self {
         let population =
             PopulationSpec { users: self.population.users * count, accounts: Some(self.population.accounts() * count), nodes: Some(count) };
-        let rooms = self.rooms.iter().map(|rooms| Rooms { count: rooms.count * count, ..*rooms }).collect();
+        let rooms = self.rooms.iter().map(|rooms| Rooms { count: rooms.count * count, ..rooms.clone() }).collect();
         Self { population, rooms, ..self.clone() }
     }
 

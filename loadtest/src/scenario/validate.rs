@@ -37,6 +37,9 @@ pub const USERS_MAX: u32 = 1_000_000;
 /// One action per microsecond, the resolution of the schedule.
 const PER_MINUTE_MAX: f64 = 60_000_000.0;
 const TEXT_BYTES_MAX: u32 = 16 * 1024;
+const UPLOAD_BYTES_MIN: u32 = 64;
+/// The largest response that the REST client reads, because every upload is downloaded again.
+const UPLOAD_BYTES_MAX: u32 = 16 << 20;
 
 /// Pairs of key and message.
 pub(super) type KeyErrors = Vec<(String, String)>;
@@ -53,11 +56,13 @@ impl Scenario {
         reject_if(users == 0, "population.users", "a run needs at least one user".into());
         reject_if(users > USERS_MAX, "population.users", format!("{users} is more than {USERS_MAX}"));
         reject_if(self.population.accounts == Some(0), "population.accounts", "a run needs at least one account".into());
-        reject_if(self.rooms.is_empty(), "rooms", "no rooms defined; add [[rooms]] with `count` and `members`".into());
+        let has_activity = self.persona.values().any(|persona| persona.per_minute > 0.0);
+        reject_if(has_activity && self.rooms.is_empty(), "rooms", "no rooms defined; add [[rooms]] with `count` and `members`".into());
         reject_if(self.persona.is_empty(), "persona", "no personas defined; add [persona.<name>] with `per_minute` and `actions`".into());
         reject_if(self.persona.values().map(|it| it.share).sum::<f64>() <= 0.0, "persona", "all shares are 0".into());
         reject_if(self.phase.is_empty(), "phase", "no phases defined; add [[phase]] with `name` and `duration`".into());
-        self.rooms.iter().enumerate().for_each(|(n, rooms)| rooms.validate(&format!("rooms.{n}"), &self.population, &mut errors));
+        self.rooms.iter().enumerate().for_each(|(n, rooms)| rooms.validate(&format!("rooms.{n}"), &mut errors));
+        self.validate_members(&mut errors);
         self.persona.iter().for_each(|(name, persona)| persona.validate(&format!("persona.{name}"), &mut errors));
         self.phase.iter().enumerate().for_each(|(n, phase)| phase.validate(&format!("phase.{n}"), &mut errors));
         self.fault.iter().enumerate().for_each(|(n, fault)| fault.validate(&format!("fault.{n}"), self.duration_us(), &mut errors));
@@ -72,13 +77,7 @@ fn is_weight(weight: f64) -> bool {
 }
 
 impl Rooms {
-    fn validate(&self, path: &str, population: &super::PopulationSpec, errors: &mut KeyErrors) {
-        let accounts = population.accounts() / population.nodes();
-        let nodes = population.nodes();
-        if self.members == 0 || self.members > accounts {
-            let per_node = if nodes > 1 { format!(" on each of {nodes} nodes") } else { String::new() };
-            errors.push((format!("{path}.members"), format!("cannot choose {} members from {accounts} accounts{per_node}", self.members)));
-        }
+    fn validate(&self, path: &str, errors: &mut KeyErrors) {
         if !is_weight(self.weight) || !is_weight(self.zipf) || self.zipf > 5.0 {
             errors.push((path.to_owned(), "`weight` must be at least 0 and `zipf` between 0 and 5".into()));
         }
@@ -116,6 +115,10 @@ impl Persona {
                 format!("{path}.text_bytes"),
                 format!("the text must be {MARKER_BYTES_MAX} to {TEXT_BYTES_MAX} bytes, including its marker"),
             ));
+        }
+        let (min, max) = self.bytes(ActionKind::Upload).bounds();
+        if min < UPLOAD_BYTES_MIN || max > UPLOAD_BYTES_MAX || min > max {
+            errors.push((format!("{path}.upload_bytes"), format!("the file must be {UPLOAD_BYTES_MIN} to {UPLOAD_BYTES_MAX} bytes")));
         }
         if let Some(flaps) = self.flaps
             && (flaps.offline >= flaps.every || flaps.offline.us() == 0)
@@ -196,6 +199,22 @@ mod tests {
                 .starts_with("line 9, `persona.a.text_bytes`: the text must be")
         );
         assert_eq!(errors_for("\"1s\"", "\"0s\""), "line 12, `phase.0.duration`: the duration must be greater than 0");
+    }
+
+    #[test]
+    fn members_by_persona_and_upload_sizes_are_checked() {
+        assert_eq!(errors_for("members = 4", "members = { b = 1 }"), "line 6, `rooms.0.members`: unknown persona `b`; add [persona.b]");
+        let too_few = errors_for("members = 4", "members = { a = 3 }\n[persona.b]\nper_minute = 0");
+        assert!(too_few.contains("cannot choose 3 members from 2 accounts of the persona `a`"), "{too_few}");
+        assert!(errors_for("members = 4", "members = -1").contains("expected a number of members"));
+        assert!(errors_for("per_minute = 1\n", "per_minute = 1\nupload_bytes = 3\n").starts_with("line 9, `persona.a.upload_bytes`"));
+    }
+
+    #[test]
+    fn only_users_who_act_need_rooms() {
+        let holding = Scenario::read("name = \"x\"\npopulation.users = 4\nphase = [{ name = \"p\", duration = \"1s\" }]").unwrap();
+        assert_eq!(Scenario::read(&holding.to_toml()).unwrap(), holding);
+        assert!(errors_for("[[rooms]]\ncount = 1\nmembers = 4\n", "").contains("no rooms defined"));
     }
 
     #[test]

@@ -47,7 +47,7 @@ pub fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[Monitored
         let mut scenario = Scenario { fault: Vec::new(), seed: scenario.seed.wrapping_add(number.into()), ..scenario.clone() };
         scenario.description = format!("batch {} of {count}; the headline results cover all batches", number + 1);
         let share = |total: u32| (total + number) / count;
-        scenario.population.accounts = Some(share(scenario.population.accounts()).max(scenario.rooms[0].members));
+        scenario.population.accounts = Some(share(scenario.population.accounts()).max(scenario.rooms[0].members.total()));
         scenario.population.users = share(scenario.population.users);
         scenario.rooms[0].count = share(scenario.rooms[0].count).max(1);
         // A run reads its nodes' page tables every second, and only the first batch is displayed.

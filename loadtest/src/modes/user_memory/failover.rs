@@ -70,7 +70,7 @@ impl Options {
     fn apply(&self, mut scenario: Scenario, load: f64) -> Result<Scenario> {
         scenario.tls = self.tls;
         if let Some(members) = self.room_size {
-            scenario.rooms[0].members = members.min(scenario.population.accounts());
+            scenario.rooms[0].members = crate::scenario::Members::Any(members.min(scenario.population.accounts()));
         }
         if self.active {
             scenario.persona = realistic::scenario()?.persona;

@@ -62,7 +62,7 @@ impl ViewerThread {
     pub fn new(job: &Job, targets: &Targets) -> Result<Self> {
         let rooms = &job.audience.rooms;
         let settings = PoolSettings {
-            nodes: job.targets.nodes.iter().map(|address| targets.node(*address)).collect(),
+            nodes: targets.all().to_vec(),
             transport: rooms[0].protocol.transport(),
             connecting_max: job.connecting_max as usize,
             reconnect_delay_us: job.audience.reconnect_delay.as_micros() as u64,
