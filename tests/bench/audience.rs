@@ -135,7 +135,7 @@ async fn users_and_viewers_leave_a_silent_connection_and_lose_nothing() {
     assert_eq!(report.generator.connections, 6);
 }
 
-/// The viewers do not fit into one process, so each worker is a process that calls `audience::serve`.
+/// The viewers do not fit into one process, so each worker is a process of its own.
 #[tokio::test]
 async fn an_audience_above_the_open_file_limit_runs_in_worker_processes() {
     let folder = tempfile::tempdir().unwrap();

@@ -10,7 +10,6 @@ mod load;
 mod report;
 
 use std::future::ready;
-use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -32,7 +31,7 @@ use crate::cluster::Database;
 use crate::modes::node::{self, Connection};
 use crate::modes::session::Session;
 use crate::process;
-use crate::run::{self, Protocol, RunClock, RunEvent, START_DELAY_US, StopSignal, fleet};
+use crate::run::{self, Protocol, RunClock, RunEvent, START_DELAY_US, StopSignal};
 use crate::scenario::Scenario;
 use crate::view::View;
 
@@ -263,17 +262,4 @@ async fn verify_late_viewer(load: &Load) -> Result<()> {
         participants.posters = 0;
     }
     late.run_phase(late.connect(run::unix_us(), &|_| {}).await?, 0, ready(Ok(0))).await.map(drop)
-}
-
-/// Runs the job that arrives on `control`, until the coordinator closes it.
-pub fn serve(control: UnixStream) -> Result<()> {
-    control.set_nonblocking(true)?;
-    let run = move || {
-        process::runtime()?.block_on(async {
-            let (reader, writer) = tokio::net::UnixStream::from_std(control)?.into_split();
-            fleet::serve(reader, writer, 0).await
-        })
-    };
-    // The caller's thread may already belong to a runtime.
-    std::thread::spawn(run).join().ok().context("the worker panicked")?
 }

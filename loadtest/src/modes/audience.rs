@@ -1,6 +1,5 @@
 //! `hubbub-bench audience`: one open room with many viewers, or the regression checks of its cost.
 
-use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -109,12 +108,6 @@ pub fn audience(command: &BenchmarkCommand<Options>) -> Result<u8> {
         output::print(&format!("Not compared: {reason}\n"));
     }
     Ok(code)
-}
-
-/// Runs a worker whose control socket is standard input.
-pub fn worker() -> Result<u8> {
-    audience::serve(std::io::stdin().as_fd().try_clone_to_owned()?.into())?;
-    Ok(judge::GREEN)
 }
 
 fn benchmark_options(options: &Options) -> Result<audience::Options> {

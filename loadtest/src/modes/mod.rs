@@ -88,9 +88,6 @@ enum Mode {
     Realistic(BenchmarkCommand<realistic::Options>),
     /// Benchmark one open room with many viewers: latency, CPU, memory, bytes and socket writes, optionally compared with Centrifugo
     Audience(BenchmarkCommand<audience::Options>),
-    /// Run a worker whose coordinator is on standard input
-    #[command(hide = true)]
-    AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(BenchmarkCommand<peers::Options>),
     /// Find the capacity of one core, optionally beside Centrifugo or another build, then offer up to four times as much
@@ -194,7 +191,6 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Components(command) => blocking(|| command.run("components", components::measure)),
         Mode::Realistic(command) => realistic::realistic(&command),
         Mode::Audience(command) => audience::audience(&command),
-        Mode::AudienceWorker => audience::worker(),
         Mode::Peers(command) => blocking(|| command.run("peers", peers::measure)),
         Mode::Overload(command) => blocking(|| command.run("overload", peers::overload)),
         Mode::Elasticity(command) => command.run("elasticity", |options| interruptible(elasticity::run(options))),

@@ -11,7 +11,7 @@ mod copies;
 mod disconnects;
 mod displaced;
 mod faults;
-pub(crate) mod fleet;
+mod fleet;
 mod job;
 mod ledger;
 mod liveness;

@@ -5,13 +5,11 @@ mod link;
 mod worker;
 
 use std::net::SocketAddr;
-use std::os::fd::OwnedFd;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream, UnixStream};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -21,8 +19,8 @@ use crate::process::on_own_thread;
 use crate::report::screen::counted;
 use link::{Link, receive_all, send, send_all};
 pub use worker::join;
+pub(crate) use worker::Reply;
 use worker::run_and_report;
-pub(crate) use worker::{Reply, serve};
 
 /// The capacity of each channel. A worker sends about one message per second.
 const QUEUE_MAX: usize = 64;
@@ -80,10 +78,8 @@ impl WorkerOptions {
 
 impl Fleet {
     /// `job` builds the job for a worker number. `on_instruction` receives the instruction for starting remote workers.
-    /// With `is_audience`, processes run `audience-worker`, which is what a program that embeds that benchmark handles.
     pub async fn start(
         options: WorkerOptions,
-        is_audience: bool,
         job: impl Fn(u32) -> Job,
         on_instruction: impl FnOnce(String),
     ) -> Result<Self> {
@@ -96,17 +92,11 @@ impl Fleet {
         let mut listener = WorkerListener::open(options.remote.map(|remote| remote.listen)).await?;
         for worker in 0..options.workers {
             let child = match options.kind {
-                WorkerKind::Process if is_audience => {
-                    let (ours, theirs) = UnixStream::pair()?;
-                    let child = worker_command()?.arg("audience-worker").stdin(OwnedFd::from(theirs.into_std()?)).spawn()?;
-                    fleet.add_connected(ours.into_split(), job(worker), Some(child)).await?;
-                    continue;
-                }
                 WorkerKind::Process => Some(listener.start_process()?),
                 WorkerKind::Thread => listener.start_thread(),
             };
             let link = listener.accept(LOCAL_START_TIMEOUT).await.context("a worker did not connect within 30 s")?;
-            fleet.add_connected((link.reader, link.writer), job(worker), child).await?;
+            fleet.add_connected(link, job(worker), child).await?;
         }
         if let Some(RemoteWorkers { count, .. }) = options.remote {
             let WorkerListener { address, key, .. } = &listener;
@@ -118,7 +108,7 @@ impl Fleet {
             for joined in 0..count {
                 let timed_out = || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());
                 let link = listener.accept(REMOTE_JOIN_TIMEOUT).await.with_context(timed_out)?;
-                fleet.add_connected((link.reader, link.writer), job(options.workers + joined), None).await?;
+                fleet.add_connected(link, job(options.workers + joined), None).await?;
             }
         }
         Ok(fleet)
@@ -130,10 +120,10 @@ impl Fleet {
         on_own_thread(move || run_and_report(job, commands, outgoing));
     }
 
-    /// Adds the worker that runs [`serve`] at the other end of a connection.
+    /// Adds the worker that has joined at the other end of a link.
     async fn add_connected(
         &mut self,
-        (reader, mut writer): (impl AsyncRead + Unpin + Send + 'static, impl AsyncWrite + Unpin + Send + 'static),
+        Link { reader, mut writer }: Link,
         job: Job,
         child: Option<Child>,
     ) -> Result<()> {
@@ -202,13 +192,6 @@ impl Fleet {
     }
 }
 
-fn worker_command() -> Result<Command> {
-    let mut command = Command::new(std::env::current_exe().context("cannot locate the hubbub-bench executable")?);
-    // A separate process group ensures that Ctrl-C reaches only the coordinator.
-    command.stdin(Stdio::null()).kill_on_drop(true).process_group(0);
-    Ok(command)
-}
-
 /// A key from the environment lets workers start before the coordinator.
 fn preset_key() -> Option<String> {
     std::env::var(KEY_ENV).ok().filter(|key| !key.is_empty())
@@ -229,8 +212,11 @@ impl WorkerListener {
     }
 
     fn start_process(&self) -> Result<Child> {
-        let arguments = ["worker", "--coordinator", &self.address.to_string()];
-        worker_command()?.args(arguments).env(KEY_ENV, &self.key).spawn().context("cannot start a worker")
+        let mut command = Command::new(std::env::current_exe().context("cannot locate the hubbub-bench executable")?);
+        command.args(["worker", "--coordinator", &self.address.to_string()]).env(KEY_ENV, &self.key);
+        // A separate process group ensures that Ctrl-C reaches only the coordinator.
+        command.stdin(Stdio::null()).kill_on_drop(true).process_group(0);
+        command.spawn().context("cannot start a worker")
     }
 
     fn start_thread(&self) -> Option<Child> {

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 
 use super::QUEUE_MAX;
@@ -16,16 +15,7 @@ pub type Reply = Result<WorkerMessage, String>;
 /// Runs the coordinator's job until it is complete or the coordinator disconnects.
 pub async fn join(coordinator: SocketAddr, key: &str) -> Result<()> {
     crate::process::raise_open_files();
-    let (Link { reader, writer }, offset_us) = Link::join(coordinator, key).await?;
-    serve(reader, writer, offset_us).await
-}
-
-/// Runs the job that arrives on a connection. The coordinator's clock is `offset_us` ahead of the local one.
-pub(crate) async fn serve(
-    mut reader: impl AsyncRead + Unpin + Send + 'static,
-    writer: impl AsyncWrite + Unpin,
-    offset_us: i64,
-) -> Result<()> {
+    let (Link { mut reader, writer }, offset_us) = Link::join(coordinator, key).await?;
     let mut job = receive_message::<Job>(&mut reader).await?.context("the coordinator disconnected before sending a job")?;
     job.epoch_us = job.epoch_us.saturating_add_signed(-offset_us);
     let (outgoing, replies) = mpsc::channel(QUEUE_MAX);
