@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use loadtest::realistic::{self, Clients, Evidence, Feature, Options};
+use loadtest::realistic::{self, Evidence, Feature, Options};
 use loadtest::scenario::Span;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -19,7 +19,7 @@ async fn the_realistic_benchmark_proves_that_each_feature_worked() {
         time_limit: Duration::ZERO,
         drain: Duration::ZERO,
     };
-    let report = realistic::run(&options, Clients::Current, None).await.unwrap();
+    let report = realistic::run(&options, None).await.unwrap();
     let [none, all] = &report.costs[..] else { panic!("expected two trials: {report:#?}") };
 
     assert_eq!((none.features.len(), none.evidence), (0, Evidence::default()));

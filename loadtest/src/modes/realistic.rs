@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use clap::value_parser;
 
 use super::benchmark::{BenchmarkCommand, interruptible, pin_generator};
-use crate::realistic::{self, Clients, Feature};
+use crate::realistic::{self, Feature};
 use crate::scenario::Span;
 
 /// A job that a push schedules is due after 2 s, and job queues poll once a second.
@@ -44,15 +44,12 @@ pub struct Options {
     /// Skip further capacity trials that would make the whole run longer than this
     #[arg(long, default_value = "6m", value_name = "TIME")]
     time_limit: Span,
-    /// Behave like clients before protocol level 4, which do not name the room on their screen
-    #[arg(long)]
-    released_clients: bool,
     /// Exit with 99 if a trial makes more socket writes per delivered message than this
     #[arg(long, value_name = "N")]
     writes_max: Option<f64>,
     /// Instead of measuring CPU time, count the statements per post of a cluster on this Cassandra or ScyllaDB; the run creates a keyspace
     /// and keeps it
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with_all = ["alone", "steps", "released_clients", "writes_max"])]
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with_all = ["alone", "steps", "writes_max"])]
     cql: Vec<String>,
     /// Number of nodes in that cluster
     #[arg(long, default_value_t = 3, value_name = "N", requires = "cql", value_parser = value_parser!(u8).range(1..=16))]
@@ -80,8 +77,7 @@ fn on_one_core(options: &Options) -> Result<(realistic::Report, Vec<String>)> {
         time_limit: options.time_limit.duration(),
         drain: DRAIN,
     };
-    let clients = if options.released_clients { Clients::Released } else { Clients::Current };
-    let report = interruptible(realistic::run(&benchmark, clients, options.from))?;
+    let report = interruptible(realistic::run(&benchmark, options.from))?;
     let writes = report.writes_per_delivery_max();
     let mut exceeded =
         Vec::from_iter((options.steps > 0 && report.users_per_core.is_none()).then(|| "no capacity trial passed".to_owned()));

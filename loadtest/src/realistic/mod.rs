@@ -16,7 +16,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use serde::Serialize;
 
 pub use capacity::Limit;
 pub use report::{Report, Trial};
@@ -55,31 +54,20 @@ pub struct Options {
     pub drain: Duration,
 }
 
-/// The kind of client that the users run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Clients {
-    /// Each user sends `show` for the room of their latest action, and reports attention over the socket.
-    Current,
-    /// No user sends `show`, so every user gets the typing and receipts of all their rooms. Attention is reported over REST.
-    Released,
-}
-
 /// Errors: a trial could not run, a delivery was wrong, or a feature did not do its work.
 ///
 /// Without `first_users`, the cost trial with all features sizes the first capacity trial.
-pub async fn run(options: &Options, clients: Clients, first_users: Option<u32>) -> Result<Report> {
+pub async fn run(options: &Options, first_users: Option<u32>) -> Result<Report> {
     let started = Instant::now();
     let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX);
     let users_max = files.saturating_sub(FILES_RESERVED) / capacity::USERS_STEP * capacity::USERS_STEP;
     ensure!(options.cost_users <= users_max, "the limit of {files} open files allows {users_max} users; raise it or lower --users");
     ensure!(first_users <= Some(users_max), "the limit of {files} open files allows {users_max} users; raise it or lower --from");
 
-    let costs = measure_costs(options, clients).await?;
+    let costs = measure_costs(options).await?;
     let first_users = first_users.map_or_else(|| capacity::users_after(&costs[costs.len() - 1]), f64::from);
-    let trials = measure_capacity(options, clients, first_users, users_max, started + options.time_limit).await?;
+    let trials = measure_capacity(options, first_users, users_max, started + options.time_limit).await?;
     Ok(Report {
-        clients,
         users_per_core: search::bounds(&trials).0.map(|trial| trial.users),
         limited_by: (!trials.is_empty()).then(|| capacity::limit(&trials, users_max)),
         costs,
@@ -90,7 +78,7 @@ pub async fn run(options: &Options, clients: Clients, first_users: Option<u32>) 
 }
 
 /// Runs the same schedule on copies of the same data: with no features, with each alone, and with all.
-async fn measure_costs(options: &Options, clients: Clients) -> Result<Vec<Trial>> {
+async fn measure_costs(options: &Options) -> Result<Vec<Trial>> {
     let workload = Workload::new(options.cost_users, options.cost_duration)?;
     let dataset = Dataset::create(workload, options, &Progress::start("preparing".to_owned())).await?;
     let mut variants: Vec<&[Feature]> = vec![&[]];
@@ -99,7 +87,7 @@ async fn measure_costs(options: &Options, clients: Clients) -> Result<Vec<Trial>
     let mut trials = Vec::new();
     for (number, features) in (1..).zip(&variants) {
         let progress = Progress::start(format!("cost {number}/{}, {}", variants.len(), variant::name(features)));
-        let trial = trial::run(&dataset, features, options, clients, &progress).await?;
+        let trial = trial::run(&dataset, features, options, &progress).await?;
         progress.finish(&trial);
         trials.push(trial);
     }
@@ -107,7 +95,7 @@ async fn measure_costs(options: &Options, clients: Clients) -> Result<Vec<Trial>
 }
 
 /// Searches for the largest number of users that passes.
-async fn measure_capacity(options: &Options, clients: Clients, first_users: f64, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
+async fn measure_capacity(options: &Options, first_users: f64, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
     let mut trials = Vec::<Trial>::new();
     let mut last_took = Duration::ZERO;
     for step in 1..=options.steps {
@@ -120,7 +108,7 @@ async fn measure_capacity(options: &Options, clients: Clients, first_users: f64,
         }
         let progress = Progress::start(format!("capacity {step}/{}, {users} users", options.steps));
         let dataset = Dataset::create(Workload::new(users, options.step_duration)?, options, &progress).await?;
-        let trial = trial::run(&dataset, &Feature::ALL, options, clients, &progress).await?;
+        let trial = trial::run(&dataset, &Feature::ALL, options, &progress).await?;
         progress.finish(&trial);
         trials.push(trial);
         last_took = started.elapsed();

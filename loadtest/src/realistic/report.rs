@@ -5,7 +5,6 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::Clients;
 use super::capacity::{Limit, P99_MS_MAX};
 use super::variant::{self, Evidence, Feature};
 use crate::report::file::Benchmark;
@@ -14,7 +13,6 @@ use crate::report::{HeadlineMetric, search};
 
 #[derive(Debug, Serialize)]
 pub struct Report {
-    pub clients: Clients,
     /// The largest number of users that passed a capacity trial. `None` if none passed.
     pub users_per_core: Option<u32>,
     /// `None` if there was no capacity trial.
@@ -68,11 +66,7 @@ impl Report {
 
     fn write_socket_writes(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(trial) = search::bounds(&self.capacity).0.or(self.costs.last()) else { return Ok(()) };
-        let clients = match self.clients {
-            Clients::Current => "who each show one room",
-            Clients::Released => "with released clients",
-        };
-        writeln!(f, "Socket writes per delivered message: {:.2} ({} users {clients})", trial.writes_per_delivery, trial.users)
+        writeln!(f, "Socket writes per delivered message: {:.2} ({} users who each show one room)", trial.writes_per_delivery, trial.users)
     }
 
     fn write_costs(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -10,7 +10,7 @@ use super::progress::Progress;
 use super::receiver::Receiver;
 use super::report::Trial;
 use super::variant::{self, Feature};
-use super::{Clients, Options, server};
+use super::{Options, server};
 use crate::client::{Target, Trust};
 use crate::process::Process;
 use crate::report::RunReport;
@@ -22,7 +22,7 @@ const COMMIT_MS: u64 = 15_000;
 const WRITES_METRIC: &str = "hubbub_edge_writes_total";
 
 /// Errors: a delivery was wrong, or a feature did not do its work.
-pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, clients: Clients, progress: &Progress) -> Result<Trial> {
+pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, progress: &Progress) -> Result<Trial> {
     progress.stage("starting the server");
     let folder = tempfile::tempdir()?;
     dataset.copy_to(folder.path())?;
@@ -34,7 +34,7 @@ pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, clie
     let node = server::start(options, folder.path(), keys).await?;
     let tls = trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
     let features = Features { enabled, dataset, nodes: vec![&node], target: Target { tls, ..node.target() }, receiver: &receiver };
-    measure(&features, &node, trust, clients, options.drain, progress).await.map_err(|error| {
+    measure(&features, &node, trust, options.drain, progress).await.map_err(|error| {
         let name = variant::name(enabled);
         let users = dataset.online.len();
         let log = node.log_tail();
@@ -47,7 +47,6 @@ async fn measure(
     features: &Features<'_>,
     node: &Process,
     trust: Option<Trust>,
-    clients: Clients,
     drain: Duration,
     progress: &Progress,
 ) -> Result<Trial> {
@@ -55,8 +54,8 @@ async fn measure(
     let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
-    prepared.settings.show = Some(clients == Clients::Current);
-    let is_over_socket = clients == Clients::Current && features.attends_over_socket().await?;
+    prepared.settings.show = Some(true);
+    let is_over_socket = features.attends_over_socket().await?;
     prepared.settings.attention = is_over_socket;
     let on_event = |event| progress.on_event(&event);
 
