@@ -25,8 +25,8 @@ pub fn measure(options: &Options) -> Result<(peers::Results, Vec<String>)> {
     process::pin_to_last_core(processors)?;
     let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
     let results = options.peers.run_workloads(&options.server, processors, workloads)?;
-    let exceeded = options.peers.first_row_over_limit(&results.report).map(|row| {
-        format!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.in_flight, row.ratio)
+    let exceeded = options.peers.first_row_over_limit(&results).map(|row| {
+        format!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.in_flight, row.cpu.ratio)
     });
     Ok((results, Vec::from_iter(exceeded)))
 }

@@ -3,12 +3,15 @@
 //! In a round each server is loaded once, but both are charged for the whole round. Work that a server defers until after its
 //! load, such as flushing or garbage collection, therefore counts, and so does its idle CPU time.
 
+use std::fmt;
+
 use anyhow::{Context, Error};
 use serde::Serialize;
 
 use super::Testbed;
 use super::usage::Snapshot;
 use crate::measure::Samples;
+use crate::report::table::number;
 
 /// One value for Hubbub and one for the peer.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -26,6 +29,12 @@ impl<T> From<[T; 2]> for Both<T> {
 impl<T> Both<T> {
     pub fn map<U>(&self, convert: impl Fn(&T) -> U) -> Both<U> {
         Both { ours: convert(&self.ours), theirs: convert(&self.theirs) }
+    }
+}
+
+impl fmt::Display for Both<f64> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} | {}", number(self.ours), number(self.theirs))
     }
 }
 

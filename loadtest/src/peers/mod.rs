@@ -5,6 +5,7 @@
 
 mod bun;
 pub(crate) mod centrifugo;
+mod closed_loop;
 mod connect;
 mod cost;
 pub mod counts;
@@ -15,7 +16,6 @@ mod nats;
 mod nchan;
 mod open_loop;
 pub mod overload;
-mod report;
 mod results;
 mod schedule;
 pub(crate) mod server;
@@ -24,11 +24,9 @@ pub(crate) mod usage;
 mod workload;
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Error, ensure};
-use report::Pair;
-pub use report::{Report, Row, Sample};
+use closed_loop::ClosedLoopRow;
 pub use results::Results;
 pub(crate) use server::Server;
 use tempfile::TempDir;
@@ -37,11 +35,10 @@ pub use workload::Workload;
 
 use crate::counting::adapter::Adapter;
 use crate::counting::{Arrival, Clients, Counts, now_us};
-use crate::measure::own;
 use crate::process::{self, ConfigOverride, parse_override};
 
-pub const ROOMS: usize = 10;
-pub const MEMBERS: usize = 100;
+const ROOMS: usize = 10;
+const MEMBERS: usize = 100;
 const IN_FLIGHT_MAX: usize = 64;
 
 /// What to measure and which servers to compare.
@@ -68,13 +65,13 @@ pub struct Options {
     load: Option<f64>,
     /// Posts in flight per room in the `large-rooms` workload
     #[arg(long = "in-flight", value_name = "N", value_delimiter = ',', default_value = "1,4,16")]
-    under_way: Vec<usize>,
+    in_flight: Vec<usize>,
     /// Number of rounds per server
     #[arg(long = "rounds", value_name = "N", default_value_t = 5)]
-    turns: usize,
+    rounds: usize,
     /// Duration of each round
     #[arg(long = "round-seconds", value_name = "SECONDS", default_value_t = 2.0)]
-    turn_seconds: f64,
+    round_seconds: f64,
     /// Exit with 99 if Hubbub's CPU per delivery in the `large-rooms` workload exceeds this multiple of a peer's
     #[arg(long)]
     ratio_max: Option<f64>,
@@ -146,8 +143,7 @@ impl Options {
     /// Runs the given workloads against every peer; `server` is the node's binary.
     pub(crate) fn run_workloads(&self, server: &Path, processors: usize, workloads: &[Workload]) -> Result<Results, Error> {
         self.validate()?;
-        let report = Report { missing: self.missing.clone(), ..Report::new(processors) };
-        let mut results = Results { report, nodes: self.nodes(), load: self.load(), open_loop: Vec::new(), connect: Vec::new() };
+        let mut results = Results { nodes: self.nodes(), load: self.load(), missing: self.missing.clone(), ..Results::new(processors) };
         for workload in workloads {
             self.run_workload(server, processors, *workload, &mut results)?;
         }
@@ -157,7 +153,7 @@ impl Options {
     /// Every peer is new. One node serves all comparisons with other products; a comparison of first connections or with
     /// another Hubbub gets a new node, so that both sides have the same history.
     fn run_workload(&self, server: &Path, processors: usize, workload: Workload, results: &mut Results) -> Result<(), Error> {
-        let layout = workload.layout(self.turns);
+        let layout = workload.layout(self.rounds);
         let cold = workload == Workload::Connect;
         let mut previous: Option<(Testbed, TempDir)> = None;
         for (peer, program) in self.selected()? {
@@ -171,7 +167,7 @@ impl Options {
             let peer_testbed = match require_files(2 * layout.connections()).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
                 Ok(testbed) => testbed,
                 Err(error) => {
-                    results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
+                    results.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
                     continue;
                 }
             };
@@ -187,17 +183,16 @@ impl Options {
             match self.posts_per_second(workload) {
                 Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, &mut testbeds).context(label)?),
                 None if cold => results.connect.push(connect::compare(peer, layout, self.load(), &mut testbeds).context(label)?),
-                None => results.report.rows.extend(self.compare(peer, &mut testbeds).context(label)?),
+                None => {
+                    for in_flight in &self.in_flight {
+                        results.closed_loop.push(closed_loop::compare(self, peer, *in_flight, &mut testbeds).context(label.clone())?);
+                    }
+                }
             }
             let [hubbub, _] = testbeds;
             previous = Some((hubbub, folder));
         }
         Ok(())
-    }
-
-    /// Runs the `large-rooms` workload against every peer; `server` is the node's binary.
-    pub fn run(&self, server: &Path, processors: usize) -> Result<Report, Error> {
-        Ok(self.run_workloads(server, processors, &[Workload::LargeRooms])?.report)
     }
 
     fn nodes(&self) -> usize {
@@ -213,8 +208,8 @@ impl Options {
     }
 
     fn validate(&self) -> Result<(), Error> {
-        ensure!(!self.under_way.is_empty() && self.turns > 0 && self.turn_seconds > 0.0, "there is nothing to measure");
-        ensure!(self.under_way.iter().all(|n| (1..=IN_FLIGHT_MAX).contains(n)), "posts in flight must be between 1 and {IN_FLIGHT_MAX}");
+        ensure!(!self.in_flight.is_empty() && self.rounds > 0 && self.round_seconds > 0.0, "there is nothing to measure");
+        ensure!(self.in_flight.iter().all(|n| (1..=IN_FLIGHT_MAX).contains(n)), "posts in flight must be between 1 and {IN_FLIGHT_MAX}");
         let has_own_peer = self.peers.iter().any(|(name, _)| name == "another-hubbub");
         ensure!(
             has_own_peer || (self.peer_set.is_empty() && self.peer_env.is_empty()),
@@ -237,37 +232,14 @@ impl Options {
         self.peers.iter().map(|(name, program)| Ok((find(name)?, Path::new(program)))).collect()
     }
 
-    fn compare(&self, peer: &Peer, [hubbub, other]: &mut [Testbed; 2]) -> Result<Vec<Row>, Error> {
-        let mut rows = Vec::new();
-        for in_flight in &self.under_way {
-            eprintln!("{}: {in_flight} in flight per room", peer.name);
-            // A warm-up round for both servers lets a JIT compiler do its work before the measurement.
-            for testbed in [&mut *hubbub, &mut *other] {
-                testbed.run_round(*in_flight, self.turn_seconds)?;
-            }
-            let mut pairs = Vec::new();
-            for _ in 0..self.turns {
-                let before = (hubbub.server.cpu_us()?, other.server.cpu_us()?);
-                let mut ours = hubbub.run_round(*in_flight, self.turn_seconds)?;
-                let mut theirs = other.run_round(*in_flight, self.turn_seconds)?;
-                // Work that a server defers until the other's turn counts too.
-                ours.server_cpu_us = hubbub.server.cpu_us()? - before.0;
-                theirs.server_cpu_us = other.server.cpu_us()? - before.1;
-                pairs.push(Pair { ours, theirs });
-            }
-            rows.push(Row::new(peer.name, other.server.version(), peer.persistence, *in_flight, pairs));
-        }
-        Ok(rows)
-    }
-
     /// Returns options for the same peers with the given posts in flight, number of rounds and round duration.
     pub(crate) fn with_rounds(&self, in_flight: usize, rounds: usize, round_seconds: f64) -> Self {
-        Self { under_way: vec![in_flight], turns: rounds, turn_seconds: round_seconds, ..self.clone() }
+        Self { in_flight: vec![in_flight], rounds, round_seconds, ..self.clone() }
     }
 
     /// Returns the first row whose ratio exceeds `--ratio-max`.
-    pub(crate) fn first_row_over_limit<'a>(&self, report: &'a Report) -> Option<&'a Row> {
-        report.rows.iter().find(|row| self.ratio_max.is_some_and(|max| row.ratio > max))
+    pub(crate) fn first_row_over_limit<'a>(&self, results: &'a Results) -> Option<&'a ClosedLoopRow> {
+        results.closed_loop.iter().find(|row| self.ratio_max.is_some_and(|max| row.cpu.ratio > max))
     }
 }
 
@@ -319,14 +291,6 @@ impl Testbed {
     /// Sends the scheduled posts and waits until every member has received them.
     fn play(&mut self, schedule: &[Arrival]) -> Result<Counts, Error> {
         self.drive(|clients| clients.open_loop(now_us(), schedule.iter().copied()).and_then(|()| clients.finish()))
-    }
-
-    /// Leaves the server's CPU time to the caller.
-    fn run_round(&mut self, in_flight: usize, seconds: f64) -> Result<Sample, Error> {
-        let started = Instant::now();
-        let own_cpu_us = own::cpu_us();
-        let deliveries = self.drive(|clients| clients.closed_loop(in_flight, Duration::from_secs_f64(seconds)))?.live;
-        Ok(Sample { deliveries, seconds: started.elapsed().as_secs_f64(), server_cpu_us: 0, own_cpu_us: own::cpu_us() - own_cpu_us })
     }
 }
 

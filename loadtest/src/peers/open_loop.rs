@@ -28,14 +28,14 @@ pub struct OpenLoopRow {
 }
 
 pub fn compare(options: &Options, peer: &Peer, workload: Workload, rate: f64, testbeds: &mut [Testbed; 2]) -> Result<OpenLoopRow, Error> {
-    let layout = workload.layout(options.turns);
-    let posts = (rate * options.turn_seconds).ceil() as usize;
+    let layout = workload.layout(options.rounds);
+    let posts = (rate * options.round_seconds).ceil() as usize;
     // The warm-up reaches every room, however short the rounds are.
     let warm_up = schedule::poisson(0, layout.rooms, rate, posts.max(layout.rooms));
     cost::round(testbeds, |_, testbed| Ok(testbed.play(&warm_up)?.live))?;
     let mut counts = [Vec::new(), Vec::new()];
     let mut rounds = Vec::new();
-    for round in 1..=options.turns {
+    for round in 1..=options.rounds {
         let schedule = schedule::poisson(round as u64, layout.rooms, rate, posts);
         let costs = cost::round(testbeds, |side, testbed| {
             let played = testbed.play(&schedule)?;
@@ -44,7 +44,7 @@ pub fn compare(options: &Options, peer: &Peer, workload: Workload, rate: f64, te
             Ok(deliveries)
         })?;
         let Both { ours: hubbub_us, theirs: peer_us } = costs.map(cost::Cost::cpu_us_per_operation);
-        eprintln!("{}, {workload}: round {round} of {}: {hubbub_us:.1} | {peer_us:.1} µs per delivery", peer.name, options.turns);
+        eprintln!("{}, {workload}: round {round} of {}: {hubbub_us:.1} | {peer_us:.1} µs per delivery", peer.name, options.rounds);
         rounds.push(costs);
     }
     let cpu = Comparison::new(rounds);
@@ -55,7 +55,7 @@ pub fn compare(options: &Options, peer: &Peer, workload: Workload, rate: f64, te
         version: testbeds[1].server.version().to_owned(),
         layout,
         posts_per_second: rate,
-        context_switches_per_post: cpu.total.map(|cost| cost.context_switches as f64 / (posts * options.turns) as f64),
+        context_switches_per_post: cpu.total.map(|cost| cost.context_switches as f64 / (posts * options.rounds) as f64),
         cpu,
         delivery_p50_us: counts.map(|counts| counts.deliveries.at(0.5)),
         delivery_p99_us: counts.map(|counts| counts.deliveries.at(0.99)),

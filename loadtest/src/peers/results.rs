@@ -5,36 +5,42 @@ use std::fmt;
 use clap::ValueEnum;
 use serde::Serialize;
 
+use super::closed_loop::ClosedLoopRow;
 use super::connect::ConnectRow;
 use super::cost::{Both, Comparison};
 use super::open_loop::OpenLoopRow;
-use super::{Report, Workload};
+use super::{MEMBERS, ROOMS, Workload};
+use crate::counting::text::TEXT_BYTES;
+use crate::process;
 use crate::report::HeadlineMetric;
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
 
 #[derive(Debug, Serialize)]
 pub struct Results {
-    /// The machine, the `large-rooms` rows and the peers that could not be measured.
-    #[serde(flatten)]
-    pub report: Report,
+    pub machine: String,
+    /// Hubbub's config overrides, as `section.key=value`.
+    pub changed: Vec<String>,
+    /// The peers that could not be measured, each with the reason.
+    pub missing: Vec<(String, String)>,
     /// Nodes on each side.
     pub(super) nodes: usize,
     /// The factor on the open-loop rates.
     pub(super) load: f64,
     pub(super) open_loop: Vec<OpenLoopRow>,
+    pub(crate) closed_loop: Vec<ClosedLoopRow>,
     pub(super) connect: Vec<ConnectRow>,
 }
 
 impl Benchmark for Results {
     fn metrics(&self) -> Vec<HeadlineMetric> {
-        let large = self.report.rows.iter().map(|it| (format!("large-rooms at {}", it.in_flight), &*it.peer, it.ours_cpu_us, it.ratio));
-        let open_loop = self.open_loop.iter().map(|it| (it.workload.to_string(), it.peer, it.cpu.cpu_us.ours, it.cpu.ratio));
-        let connect = self.connect.iter().map(|it| ("connect".to_owned(), it.peer, it.cpu.cpu_us.ours, it.cpu.ratio));
-        let metrics = large.chain(open_loop).chain(connect).flat_map(|(name, peer, cpu_us, ratio)| {
+        let large = self.closed_loop.iter().map(|it| (format!("large-rooms at {}", it.in_flight), it.peer, &it.cpu));
+        let open_loop = self.open_loop.iter().map(|it| (it.workload.to_string(), it.peer, &it.cpu));
+        let connect = self.connect.iter().map(|it| ("connect".to_owned(), it.peer, &it.cpu));
+        let metrics = large.chain(open_loop).chain(connect).flat_map(|(name, peer, cpu)| {
             [
-                HeadlineMetric::cost(format!("{name}: CPU beside {peer}"), cpu_us, "µs"),
-                HeadlineMetric::cost(format!("{name}: ratio to {peer}"), ratio, "×"),
+                HeadlineMetric::cost(format!("{name}: CPU beside {peer}"), cpu.cpu_us.ours, "µs"),
+                HeadlineMetric::cost(format!("{name}: ratio to {peer}"), cpu.ratio, "×"),
             ]
         });
         metrics.collect()
@@ -47,19 +53,50 @@ impl fmt::Display for Results {
         if self.nodes > 1 {
             writeln!(f, "Each side is charged for all its processes, including Hubbub's store process and Redis")?;
         }
-        write!(f, "{}", self.report)?;
+        writeln!(f, "{}", self.machine)?;
+        writeln!(f, "Posts of {TEXT_BYTES} bytes; Hubbub configuration: {}", self.changed.join(", "))?;
+        writeln!(f, "Hubbub persists everything, synced to disk before ack and delivery, with resume and history from any position")?;
+        writeln!(f, "Pairs of values are Hubbub | peer. Background is the share of CPU time used while the other server was loaded")?;
+        self.missing.iter().try_for_each(|(name, reason)| writeln!(f, "{name} not measured: {reason}"))?;
         for workload in Workload::value_variants() {
             self.open_loop_table(f, *workload)?;
         }
-        self.connect_table(f)?;
-        if !(self.open_loop.is_empty() && self.connect.is_empty()) {
-            writeln!(f, "\nBackground is the share of CPU time used while the other server was loaded.")?;
-        }
-        Ok(())
+        self.closed_loop_table(f)?;
+        self.connect_table(f)
     }
 }
 
 impl Results {
+    pub(super) fn new(processors: usize) -> Self {
+        let placement = if processors > 1 { "servers on the first, harness on the last" } else { "shared, so results are noisy" };
+        Self {
+            machine: format!("{processors} cores ({placement}), {}", crate::run::machine().system),
+            changed: process::describe_keys(&process::benchmark_keys()),
+            missing: Vec::new(),
+            nodes: 1,
+            load: 1.0,
+            open_loop: Vec::new(),
+            closed_loop: Vec::new(),
+            connect: Vec::new(),
+        }
+    }
+
+    fn closed_loop_table(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.closed_loop.is_empty() {
+            return Ok(());
+        }
+        writeln!(f, "\nlarge-rooms: {ROOMS} rooms of {MEMBERS}, closed loop; CPU per delivery")?;
+        let table = Table::of(&self.closed_loop)
+            .text("against", |row| format!("{} {}", row.peer, row.version))
+            .value("in flight", |row| row.in_flight);
+        let table = with_cpu(table, |row| &row.cpu)
+            .value("generator µs", |row| row.generator_cpu_us)
+            .value("deliveries/s", |row| row.deliveries_per_second)
+            .text("limited by", |row| if row.is_generator_bound() { "generator" } else { "servers" })
+            .text("persistence", |row| row.persistence);
+        writeln!(f, "{table}Where the generator used more CPU than a server, that server was measured below full load.")
+    }
+
     fn open_loop_table(&self, f: &mut fmt::Formatter<'_>, workload: Workload) -> fmt::Result {
         let rows = || self.open_loop.iter().filter(|row| row.workload == workload);
         let Some(OpenLoopRow { layout, posts_per_second, .. }) = rows().next() else { return Ok(()) };
@@ -98,7 +135,7 @@ mod tests {
     use super::*;
 
     fn results() -> Results {
-        Results { report: Report::new(2), nodes: 3, load: 0.25, open_loop: Vec::new(), connect: Vec::new() }
+        Results { nodes: 3, load: 0.25, ..Results::new(2) }
     }
 
     #[test]
@@ -109,10 +146,8 @@ mod tests {
     }
 
     #[test]
-    fn the_report_fields_stay_at_the_top_level_of_the_json() {
-        let json = serde_json::to_value(results()).unwrap();
-        for field in ["machine", "changed", "rows", "missing", "open_loop", "connect"] {
-            assert!(json.get(field).is_some(), "{field}");
-        }
+    fn peers_that_were_not_measured_are_listed() {
+        let results = Results { missing: vec![("bun".into(), "npm is missing".into())], ..results() };
+        assert!(results.to_string().contains("bun not measured: npm is missing"));
     }
 }

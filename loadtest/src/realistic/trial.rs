@@ -43,13 +43,7 @@ pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, prog
     })
 }
 
-async fn measure(
-    features: &Features<'_>,
-    node: &Process,
-    trust: Option<Trust>,
-    drain: Duration,
-    progress: &Progress,
-) -> Result<Trial> {
+async fn measure(features: &Features<'_>, node: &Process, trust: Option<Trust>, drain: Duration, progress: &Progress) -> Result<Trial> {
     let Features { enabled, dataset, target, .. } = features;
     let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };

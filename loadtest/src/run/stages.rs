@@ -73,8 +73,7 @@ impl<'a> Connected<'a> {
             options.stop.cancel_on_request(nodes::wait_until_all_idle(&options.nodes, on_event)).await?;
         }
         let monitor = ResourceMonitor::new(&options.nodes);
-        let fleet =
-            Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Instruction(instruction)));
+        let fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Instruction(instruction)));
         let mut fleet = options.stop.cancel_on_request(fleet).await?;
         prepared.release_accounts();
         let first = scenario.users_online().at(0) + scenario.viewers_online(viewers).at(0);

@@ -18,8 +18,8 @@ use super::job::{CoordinatorMessage, Job, WorkerMessage};
 use crate::process::on_own_thread;
 use crate::report::screen::counted;
 use link::{Link, receive_all, send, send_all};
-pub use worker::join;
 pub(crate) use worker::Reply;
+pub use worker::join;
 use worker::run_and_report;
 
 /// The capacity of each channel. A worker sends about one message per second.
@@ -78,11 +78,7 @@ impl WorkerOptions {
 
 impl Fleet {
     /// `job` builds the job for a worker number. `on_instruction` receives the instruction for starting remote workers.
-    pub async fn start(
-        options: WorkerOptions,
-        job: impl Fn(u32) -> Job,
-        on_instruction: impl FnOnce(String),
-    ) -> Result<Self> {
+    pub async fn start(options: WorkerOptions, job: impl Fn(u32) -> Job, on_instruction: impl FnOnce(String)) -> Result<Self> {
         let (inbox, messages) = mpsc::channel(QUEUE_MAX);
         let mut fleet = Self { commands: Vec::new(), inbox, messages, children: Vec::new() };
         if options.total() == 1 && options.remote.is_none() {
@@ -121,12 +117,7 @@ impl Fleet {
     }
 
     /// Adds the worker that has joined at the other end of a link.
-    async fn add_connected(
-        &mut self,
-        Link { reader, mut writer }: Link,
-        job: Job,
-        child: Option<Child>,
-    ) -> Result<()> {
+    async fn add_connected(&mut self, Link { reader, mut writer }: Link, job: Job, child: Option<Child>) -> Result<()> {
         send(&mut writer, &job).await.context("a worker disconnected before receiving its job")?;
         let (outgoing, replies) = mpsc::channel::<Reply>(QUEUE_MAX);
         tokio::spawn(send_all(self.add(replies, child), writer));
