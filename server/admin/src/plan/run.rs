@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn nodes_have_the_size_that_they_report() {
-        let sample = report::diagnosis::NodeSample { io_workers: 16, memory_limit_bytes: 1 << 35, ..Default::default() };
+        let sample = serde_json::json!({ "io_workers": 16, "memory_limit_bytes": 1u64 << 35 });
         let mut json: serde_json::Value = serde_json::from_slice(&report(1)).unwrap();
         json["diagnosis"]["nodes"] = serde_json::json!([{ "samples": [sample] }]);
         let machine = read(&serde_json::to_vec(&json).unwrap(), true).unwrap().machine;
