@@ -7,6 +7,7 @@ use schema::server::Done;
 use schema::{ClientEvent, CloseCode, ServerEvent};
 
 use crate::support::edge::{TestEdge, message, room, user};
+use crate::support::ws_client::Client;
 
 #[test]
 fn requests_of_many_connections_arrive_once_and_in_order_and_are_answered() {
@@ -41,34 +42,55 @@ fn seq_of(event: ServerEvent) -> u64 {
     event.seq
 }
 
+/// Sends room 1 its first ten events at once, so that it counts as busy, and waits until they have arrived.
+fn make_busy(edge: &TestEdge, client: &mut Client) {
+    edge.broadcast(room(1), (1..=10).map(|seq| message(room(1), seq, "held")).collect());
+    assert!((1..=10).all(|seq| seq_of(client.event()) == seq));
+}
+
+#[test]
+fn a_quiet_room_beside_a_busy_one_is_written_at_once() {
+    let edge = TestEdge::at_full_load(Limits::default());
+    let (mut client, connection) = edge.member(user(1), &[room(1), room(2)]);
+    make_busy(&edge, &mut client);
+    edge.send_command(batch(11, "held"));
+    edge.subscriptions(connection);
+    edge.broadcast(room(2), vec![message(room(2), 1, "quiet")]);
+    // The second answer comes from an iteration after the one that handled the event.
+    edge.subscriptions(connection);
+    edge.subscriptions(connection);
+    client.socket.set_nonblocking(true).unwrap();
+    assert_eq!([(); 2].map(|()| seq_of(client.event())), [11, 1]);
+}
+
 #[test]
 fn held_events_arrive_without_further_traffic_and_precede_larger_ones_and_a_close() {
-    let edge = TestEdge::at_full_load(Limits { coalesce_bytes_max: 2_000, ..Limits::default() });
+    let edge = TestEdge::at_full_load(Limits { coalesce_bytes_max: 4_000, ..Limits::default() });
     let (mut client, connection) = edge.member(user(1), &[room(1)]);
-    edge.send_command(batch(1, "held"));
-    assert_eq!(seq_of(client.event()), 1);
-    for (seq, bytes) in [(2, 1), (3, 1), (4, 3_000), (5, 1)] {
+    make_busy(&edge, &mut client);
+    for (seq, bytes) in [(11, 1), (12, 1), (13, 5_000), (14, 1)] {
         edge.send_command(batch(seq, &"x".repeat(bytes)));
         // The worker handles each batch in an iteration of its own.
         edge.subscriptions(connection);
     }
     edge.send_command(WorkerCommand::Close { connection, code: CloseCode::Drain });
-    assert_eq!([(); 4].map(|()| seq_of(client.event())), [2, 3, 4, 5]);
+    assert_eq!([(); 4].map(|()| seq_of(client.event())), [11, 12, 13, 14]);
     assert_eq!(client.close_code(), CloseCode::Drain.number());
 }
 
 #[test]
 fn output_held_for_a_closed_connection_does_not_reach_its_successor() {
     let edge = TestEdge::at_full_load(Limits::default());
-    let (client, connection) = edge.member(user(1), &[room(1)]);
-    edge.send_command(batch(1, "for the first user"));
+    let (mut client, connection) = edge.member(user(1), &[room(1)]);
+    make_busy(&edge, &mut client);
+    edge.send_command(batch(11, "for the first user"));
     edge.subscriptions(connection);
     drop(client);
     assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { .. }));
     let (mut client, successor) = edge.member(user(2), &[room(1)]);
     assert_eq!(successor.index, connection.index);
-    edge.send_command(batch(2, "for the second user"));
-    assert_eq!(seq_of(client.event()), 2);
+    edge.send_command(batch(12, "for the second user"));
+    assert_eq!(seq_of(client.event()), 12);
 }
 
 #[test]

@@ -22,6 +22,7 @@ mod origin;
 pub mod outbox;
 pub mod parser;
 mod peer;
+mod quiet;
 mod rate;
 mod read_window;
 mod recent;

@@ -6,6 +6,7 @@
 use schema::RoomId;
 use schema::hash::FastMap;
 
+use super::quiet::EventRate;
 use super::slab::{Slab, grow};
 
 /// One connection's rooms.
@@ -104,6 +105,8 @@ pub struct Room {
     pub members: Vec<Subscriber>,
     /// The last seq delivered, or 0 if there was none.
     pub head: u64,
+    /// Measured only while the worker holds writes back.
+    pub event_rate: EventRate,
 }
 
 #[derive(Debug, Default)]
@@ -184,7 +187,7 @@ impl Rooms {
     }
 
     fn add(&mut self, id: RoomId) -> u32 {
-        let room = Room { id, members: Vec::new(), head: 0 };
+        let room = Room { id, members: Vec::new(), head: 0, event_rate: EventRate::default() };
         let number = match self.free.pop() {
             Some(number) => {
                 self.rooms[number as usize] = room;

@@ -49,8 +49,8 @@ pub(super) struct FrameBatch {
     /// Clients of this protocol level or higher all receive the same bytes.
     level: u16,
     pub kind: Kind,
-    /// The batch has waited for a large room's tick, and is not held back again.
-    pub has_waited: Cell<bool>,
+    /// The batch is not held back, because its room is quiet, or so large that it has waited for a tick.
+    pub skips_hold: Cell<bool>,
     /// What the batch delivers to one connection.
     pub deliveries: Deliveries,
     /// The connections that got the batch since `count_deliveries`, other than in a held write.
@@ -90,7 +90,7 @@ impl FrameBatch {
             events,
             level,
             kind,
-            has_waited: Cell::new(false),
+            skips_hold: Cell::new(false),
             deliveries,
             recipients: Cell::new(0),
             feed,
@@ -111,7 +111,7 @@ impl FrameBatch {
             events: Vec::new(),
             level: 1,
             kind,
-            has_waited: Cell::new(false),
+            skips_hold: Cell::new(false),
             deliveries: Deliveries::NONE,
             recipients: Cell::new(0),
             feed: None,

@@ -44,6 +44,7 @@ impl IoWorker {
             self.discard_held_events(room);
             return Some(FanOut { room, batches: vec![FrameBatch::pull(pull)], removed, ..FanOut::default() });
         }
+        let is_quiet = self.is_quiet(number, events.len());
         if self.must_wait(room, number) {
             self.hold_events(room, events);
             removed.into_iter().for_each(|user| self.remove_member(room, user));
@@ -51,6 +52,7 @@ impl IoWorker {
         }
         self.record_write(room, number);
         let batches = self.build_batches(number, events);
+        batches.iter().for_each(|batch| batch.skips_hold.set(is_quiet));
         Some(FanOut { room, batches, removed, ..FanOut::default() })
     }
 
@@ -80,7 +82,7 @@ impl IoWorker {
     pub(super) fn fan_out_slice(&mut self, fan_out: &mut FanOut, budget: &mut usize) -> bool {
         let Some(number) = self.rooms.number(fan_out.room) else { return true };
         if self.rooms.at(number).members.len() >= LARGE_ROOM {
-            fan_out.batches.iter().for_each(|batch| batch.has_waited.set(true));
+            fan_out.batches.iter().for_each(|batch| batch.skips_hold.set(true));
         }
         let durable: Vec<u32> = fan_out.batches.iter().map(|batch| self.delivery.add(batch.clone())).collect();
         let ephemeral: Vec<u32> = fan_out.ephemerals.iter().map(|ephemeral| self.delivery.add(ephemeral.batch.clone())).collect();

@@ -32,7 +32,7 @@ impl IoWorker {
         let may_hold_responses = self.read_window.has_many_senders() && !entry.draining;
         let may_hold = |batch: &FrameBatch| match batch.kind {
             Kind::Chunk(Class::Direct) => may_hold_responses,
-            Kind::Chunk(_) => !batch.has_waited.get(),
+            Kind::Chunk(_) => !batch.skips_hold.get(),
             _ => false,
         };
         if entry.phase != Phase::Live || !batches.clone().all(may_hold) {
@@ -51,6 +51,13 @@ impl IoWorker {
             self.tally.frames_out += u64::from(batch.frames(entry.level));
         }
         true
+    }
+
+    /// Records new events of the room with this number, and returns whether they are exempt from the delay.
+    pub(super) fn is_quiet(&mut self, number: u32, events: usize) -> bool {
+        let room = self.rooms.at(number);
+        self.write_delay_us >= DELAY_MIN_US
+            && self.quiet_rooms.admit(&mut room.event_rate, events as u64, room.members.len() as u64, self.now_us)
     }
 
     /// Makes up to `budget` of the writes that are due.

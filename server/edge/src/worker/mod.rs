@@ -49,6 +49,7 @@ use super::heartbeat::{Tick, Timer, Wheel};
 use super::leases::Leases;
 use super::load::Load;
 use super::metrics::WorkerMetrics;
+use super::quiet::QuietRooms;
 use super::read_window::ReadWindow;
 use super::recent::RecentRooms;
 use super::rooms::Rooms;
@@ -80,6 +81,7 @@ pub(super) struct IoWorker {
     /// The write delay that `load` gave at the start of this iteration.
     write_delay_us: u64,
     held: HeldWrites,
+    quiet_rooms: QuietRooms,
     read_window: ReadWindow,
     /// Sockets are not polled before this time.
     next_read: Option<Instant>,
@@ -166,6 +168,7 @@ impl IoWorker {
             load: Load::new(&shared.limits, shared.load.clone()),
             write_delay_us: 0,
             held: HeldWrites::default(),
+            quiet_rooms: QuietRooms::default(),
             read_window: ReadWindow::new(shared.limits.read_window_us),
             next_read: None,
             worker_index,
