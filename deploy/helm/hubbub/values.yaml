@@ -174,7 +174,7 @@ loadTest:
   scenarioToml: ""
   # Defaults to the release's service. With TLS, use the name on the certificate.
   url: ""
-  # Further arguments of `hubbub-bench run`, such as [--users=5000, --json=/reports/run.json].
+  # Further arguments of `hubbub-bench run`, such as [--users=5000, --json=/reports/run.json]. --users also scales the rooms.
   args: []
   # A PersistentVolumeClaim to mount at /reports.
   reportClaim: ""
