@@ -76,12 +76,14 @@ fn a_held_write_adds_its_wait_to_the_latency_of_each_delivery() {
     hubbub_telemetry::metrics::install().unwrap();
     let edge = TestEdge::at_full_load(Limits::default());
     let mut members: Vec<_> = (1..=MEMBERS).map(|n| edge.member(user(n), &[room(1)])).collect();
-    // The event is within the objective's half second until it is held.
-    let event = Event { at: actors::now_ms() - 460, ..message(room(1), 1, "hello").events()[0].clone() };
-    edge.broadcast(room(1), vec![EncodedEvent::new(ServerEvent::Event(event))]);
-    members.iter_mut().for_each(|(client, _)| drop(client.event()));
+    // More events than a quiet room has. They are within the objective's half second until they are held.
+    let seqs = 1..=5;
+    let at = actors::now_ms() - 460;
+    let event = |seq| EncodedEvent::new(ServerEvent::Event(Event { at, ..message(room(1), seq, "hello").events()[0].clone() }));
+    edge.broadcast(room(1), seqs.clone().map(event).collect());
+    members.iter_mut().for_each(|(client, _)| seqs.clone().for_each(|_| drop(client.event())));
     settle(&mut members[0].0);
-    assert_eq!(series("hubbub_edge_delivery_seconds_count"), u64::from(MEMBERS));
+    assert_eq!(series("hubbub_edge_delivery_seconds_count"), u64::from(MEMBERS) * seqs.end());
     assert_eq!(series(r#"hubbub_edge_delivery_seconds_bucket{le="0.5"}"#), 0);
 }
 
