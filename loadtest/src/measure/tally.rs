@@ -79,9 +79,12 @@ pub struct ActionStats {
     /// Completed actions whose phase had already ended.
     pub late: u64,
     pub refused: u64,
-    /// Temporary rejections.
+    /// Temporary failures.
     #[serde(rename = "put_off")]
     pub deferred: u64,
+    /// The part of `deferred` that had no connection.
+    #[serde(default)]
+    pub disconnected: u64,
     /// Latency from the scheduled time. `from_actual` counts from the actual start.
     pub from_intended: Latencies,
     pub from_actual: Latencies,
@@ -94,8 +97,15 @@ impl ActionStats {
         self.late += other.late;
         self.refused += other.refused;
         self.deferred += other.deferred;
+        self.disconnected += other.disconnected;
         self.from_intended.merge(&other.from_intended);
         self.from_actual.merge(&other.from_actual);
+    }
+
+    /// Counts an attempt that failed for lack of a connection.
+    pub(crate) fn count_disconnected(&mut self) {
+        self.deferred += 1;
+        self.disconnected += 1;
     }
 
     fn record(&mut self, from_intended_us: u64, from_actual_us: u64) {
@@ -118,7 +128,7 @@ pub struct Tally {
     /// Connection attempts that did not reach `ready`.
     #[serde(default)]
     pub(crate) failed_connects: u64,
-    /// Ready connections that ended although the node had not asked the client to reconnect.
+    /// Ready connections that ended although neither the scenario nor the node had asked for it.
     #[serde(default)]
     pub(crate) lost_connections: u64,
     /// The bytes that viewers read.
@@ -209,6 +219,7 @@ impl Tally {
             late: stats.late,
             refused: stats.refused,
             deferred: stats.deferred,
+            disconnected: stats.disconnected,
             per_second: if seconds(name) > 0.0 { (stats.done - stats.late) as f64 / seconds(name) } else { 0.0 },
             from_intended: stats.from_intended.summary(),
             from_actual: stats.from_actual.summary(),

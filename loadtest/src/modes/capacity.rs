@@ -30,7 +30,7 @@ pub struct Options {
     steps: Option<u32>,
     /// Repeat the search with the started node limited to each of these numbers of cores, such as 1,2,4,8, and compare the results.
     /// The load is generated on the remaining cores
-    #[arg(long, value_name = "N", value_delimiter = ',', requires = "start", conflicts_with_all = ["json", "html", "history", "metrics"])]
+    #[arg(long, value_name = "N", value_delimiter = ',', requires = "start", conflicts_with_all = ["json", "html", "junit", "history", "metrics"])]
     cores: Vec<NonZeroUsize>,
     /// Limit each node of the started cluster to this share of a core, such as 0.1, while a step's load runs; requires Linux and
     /// permission to create cgroups
@@ -53,6 +53,8 @@ pub async fn capacity(options: &Options) -> Result<u8> {
     let mut scenario = options.common.change.apply(file)?;
     ensure!(!scenario.threshold.is_empty(), "{} has no threshold; a capacity run needs at least one", scenario.name);
     scenario.fault.clear();
+    // A step is judged as a whole.
+    scenario.threshold.iter_mut().for_each(|threshold| threshold.abort_after = None);
     if options.find_users {
         let ramp = user_limit::Ramp { first_users: options.from.map_or(1_000, NonZeroU32::get), factor, steps };
         return user_limit::find(&scenario, ramp, options.node_cpu, &options.common.node, &options.common.output).await;
@@ -70,7 +72,7 @@ async fn search(scenario: &Scenario, node: &node::Options, output: &output::Opti
     let loads: Vec<_> = scenario.phase.iter().map(|phase| phase.load).collect();
     let mut capacity = 0.0;
     let conclude = |report: &mut RunReport| {
-        let (last_passed, reason) = judge::last_passed_step(&report.phases, &scenario.threshold);
+        let (last_passed, reason) = report.last_passed_step(&scenario.threshold);
         report.metrics = headline::capacity(report, &loads, last_passed, &reason);
         capacity = report.metrics[0].value;
         // A missed threshold is the expected way for a capacity run to end.
@@ -123,9 +125,13 @@ fn cores_table(rows: &[(usize, f64)]) -> String {
     format!("\n{table}")
 }
 
-/// Replaces the last phase with `steps` copies of increasing load. Earlier phases are unchanged.
+/// Replaces the last phase with `steps` copies of increasing load, and applies its thresholds to every measured phase. Earlier
+/// phases are unchanged.
 fn with_load_steps(mut scenario: Scenario, grow: f64, steps: u32) -> Option<Scenario> {
     let last = scenario.phase.pop()?;
+    for threshold in &mut scenario.threshold {
+        threshold.phase.take_if(|name| *name == last.name);
+    }
     for step in 0..steps {
         let load = last.load * grow.powi(step as i32);
         let duration = Span::from_us(last.duration.us());
@@ -141,7 +147,9 @@ mod tests {
 
     #[test]
     fn steps_multiply_the_load_and_form_a_valid_scenario() {
-        let scenario = with_load_steps(built_in("capacity").unwrap(), 2.0, 4).unwrap();
+        let mut scenario = built_in("capacity").unwrap();
+        scenario.threshold[0].phase = Some(scenario.phase[0].name.clone());
+        let scenario = with_load_steps(scenario, 2.0, 4).unwrap();
         assert_eq!(scenario.phase.iter().map(|phase| phase.load).collect::<Vec<_>>(), [1.0, 2.0, 4.0, 8.0]);
         assert_eq!(Scenario::read(&scenario.to_toml()).unwrap(), scenario);
     }

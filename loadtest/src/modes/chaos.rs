@@ -8,7 +8,6 @@ use super::node;
 use super::session::Session;
 use crate::cluster::Database;
 use crate::consistency::Checker;
-use crate::report::diagnosis::Diagnosis;
 use crate::report::{RunReport, headline};
 use crate::run::{self, Connected, RunEvent};
 use crate::scenario::{Fault, FaultKind, Scenario, Span, built_in, vary_faults};
@@ -83,7 +82,7 @@ fn fit_to_database(faults: &mut Vec<Fault>, database: &Database) {
 
 async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
     session.begin().await?;
-    let Session { scenario, targets, deployment, warnings } = &*session;
+    let Session { scenario, targets, deployment, warnings, .. } = &*session;
     let options = &targets.options;
     view.go_live(scenario, &options.stop, warnings);
     let started_us = run::unix_us();
@@ -100,7 +99,7 @@ async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
     run.scenario.toml = scenario.to_toml();
     run.metrics = headline::chaos(&run);
     checker.add_to(&mut run);
-    run.diagnosis = Diagnosis::new(&run, Vec::new(), warnings.clone());
+    session.diagnose(&mut run, Vec::new());
     Ok(run)
 }
 

@@ -1,4 +1,4 @@
-//! Writes reports to the terminal and to JSON and HTML files.
+//! Writes reports to the terminal and to JSON, HTML and JUnit files.
 
 use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Write};
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::report::{RunReport, html, screen, slow_time, summary};
+use crate::report::{RunReport, html, junit, screen, slow_time, summary};
 use crate::scenario::Scenario;
 
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -20,6 +20,9 @@ pub struct Options {
     /// Write a self-contained HTML report to this file
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
+    /// Write the result and each threshold as a test case to this JUnit XML file
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
     /// Serve the harness's Prometheus metrics at http://ADDRESS/metrics during the run
     #[arg(long, value_name = "ADDRESS")]
     pub metrics: Option<SocketAddr>,
@@ -94,7 +97,7 @@ impl Options {
                 json.display()
             );
         }
-        self.json.iter().chain(self.html_path().as_ref()).try_for_each(|file| check_writable(file))
+        self.json.iter().chain(&self.junit).chain(self.html_path().as_ref()).try_for_each(|file| check_writable(file))
     }
 
     fn html_path(&self) -> Option<PathBuf> {
@@ -112,6 +115,9 @@ impl Options {
         print(&if self.is_brief { summary::summary(&report) } else { screen::screen(&report) });
         if let Some(file) = &self.json {
             write(file, &report.to_json()?)?;
+        }
+        if let Some(file) = &self.junit {
+            write(file, junit::document(&report).as_bytes())?;
         }
         if let Some(file) = self.html_path() {
             write(&file, html::page(&report).as_bytes())?;

@@ -7,7 +7,6 @@ use tokio::sync::Notify;
 
 use super::session::Session;
 use super::{node, output};
-use crate::report::diagnosis::Diagnosis;
 use crate::report::{HeadlineMetric, RunReport};
 use crate::run::{self, RunEvent};
 use crate::scenario::{Scenario, Span, built_in, built_in_names, built_in_text};
@@ -134,7 +133,7 @@ pub async fn execute(
 
 async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
     session.begin().await?;
-    let Session { scenario, targets, deployment, warnings } = &*session;
+    let Session { scenario, targets, deployment, warnings, .. } = &*session;
     view.go_live(scenario, &targets.options.stop, warnings);
     let started = Notify::new();
     let on_event = |event| {
@@ -144,8 +143,9 @@ async fn measure(session: &mut Session, mut view: View) -> Result<RunReport> {
         view.on_event(event);
     };
     let (run, nodes) = session.sample(started.notified(), run::run_on(scenario, &targets.options, deployment, &on_event)).await;
-    let run = run?;
-    Ok(RunReport { diagnosis: Diagnosis::new(&run, nodes, warnings.clone()), ..run })
+    let mut run = run?;
+    session.diagnose(&mut run, nodes);
+    Ok(run)
 }
 
 #[cfg(test)]

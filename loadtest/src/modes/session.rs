@@ -1,15 +1,19 @@
 //! What surrounds the load of a command: its nodes, the checks of a running server, the sampling of its metrics, and the cleanup.
 
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use futures_util::FutureExt;
+use futures_util::future::join_all;
 
 use super::node::TargetNodes;
 use super::{node, output};
 use crate::deployment::{Deployment, limits};
 use crate::measure::ActionKind;
-use crate::process;
+use crate::process::{self, Metrics};
+use crate::report::RunReport;
 use crate::report::diagnosis::NodeMetrics;
 use crate::run::{self, StopSignal, scrape};
 use crate::scenario::Scenario;
@@ -17,6 +21,7 @@ use crate::view::View;
 
 /// After a cancelled set-up, the server may still be creating what was last requested.
 const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
+const METRICS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct Session {
     /// Divided among the nodes.
@@ -24,6 +29,8 @@ pub struct Session {
     pub targets: TargetNodes,
     pub deployment: Deployment,
     pub warnings: Vec<String>,
+    /// What each admin port reported before the run, without samples.
+    nodes: Vec<NodeMetrics>,
 }
 
 impl Session {
@@ -73,7 +80,8 @@ impl Session {
         if idle > 0 {
             warnings.push(format!("{idle} of {} users are in no room and stay idle; add rooms to the scenario", scenario.population.users));
         }
-        Ok(Self { scenario, targets, deployment, warnings })
+        let nodes = join_all(targets.admins.iter().copied().map(describe_node)).await;
+        Ok(Self { scenario, targets, deployment, warnings, nodes })
     }
 
     /// Creates the first data on a running server, to measure its rate limit, and prints the warnings. `close` must follow.
@@ -96,7 +104,7 @@ impl Session {
 
     /// Samples the nodes' metrics from `start` until `work` has finished.
     pub async fn sample<T>(&self, start: impl Future<Output = ()>, work: impl Future<Output = T>) -> (T, Vec<NodeMetrics>) {
-        let mut nodes: Vec<_> = self.targets.admins.iter().map(|address| NodeMetrics { address: *address, samples: Vec::new() }).collect();
+        let mut nodes = self.nodes.clone();
         let names = self.targets.admin_names.clone();
         let resolve = move || {
             let names = names.clone();
@@ -108,6 +116,16 @@ impl Session {
             never = async { start.await; scrape::sample(&mut nodes, &resolve).await } => match never {},
         };
         (result, nodes)
+    }
+
+    /// Adds the nodes' samples and the session's warnings to a report.
+    pub(crate) fn diagnose(&self, report: &mut RunReport, nodes: Vec<NodeMetrics>) {
+        let versions: BTreeSet<_> = nodes.iter().filter_map(|node| node.version.as_deref()).collect();
+        // A public port reveals only the version of the API.
+        if !self.targets.running.is_empty() && !versions.is_empty() {
+            report.server.version = Some(format!("hubbub {}", Vec::from_iter(versions).join(" and ")));
+        }
+        report.diagnose(nodes, self.warnings.clone());
     }
 
     /// Removes the data from a running server and returns `code`. A failed cleanup is only printed, because `code` describes the run.
@@ -128,6 +146,18 @@ impl Session {
             eprintln!("test data remains ({error:#}); run `hubbub-bench cleanup {}` with the same connection options", deployment.id);
         }
         code
+    }
+}
+
+async fn describe_node(admin: SocketAddr) -> NodeMetrics {
+    let Ok(metrics) = Metrics::fetch(admin, METRICS_TIMEOUT).await else { return NodeMetrics::new(admin) };
+    let value = |name| metrics.series(name).next().map(|(_, value)| value as u64).filter(|value| *value > 0);
+    let labels = metrics.series("hubbub_build_info").next().map(|(labels, _)| labels);
+    NodeMetrics {
+        id: value("hubbub_cluster_node_id"),
+        version: labels.and_then(|labels| labels.split('"').nth(1)).map(str::to_owned),
+        memory_bytes_before: value("process_resident_memory_bytes"),
+        ..NodeMetrics::new(admin)
     }
 }
 

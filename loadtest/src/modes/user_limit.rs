@@ -11,10 +11,9 @@ use super::{node, output};
 use crate::cluster::CpuSnapshot;
 use crate::measure::ActionKind;
 use crate::process::{CpuCgroups, CpuQuota};
-use crate::report::diagnosis::Diagnosis;
 use crate::report::screen::{grouped, ms};
 use crate::report::search::{self, Step};
-use crate::report::{HeadlineMetric, Integrity, Phase, ReportedViolation, RunReport, Verdict, judge, slow_time};
+use crate::report::{HeadlineMetric, Integrity, Phase, ReportedViolation, RunReport, judge, slow_time};
 use crate::run::{self, ConnectStalled, Connected, Copies, MonitoredNode, Prepared, RunEventSink};
 use crate::scenario::{Scenario, USERS_MAX};
 use crate::slow_time::Measurement;
@@ -164,10 +163,10 @@ pub async fn connect<'a>(
     let connecting = Connected::new(scenario, &session.targets.options, prepared, started_us, on_event);
     match session.sample(ready(()), connecting).await {
         (Err(error), nodes) if error.is::<ConnectStalled>() => {
-            let phases = vec![Phase { to_s: connecting_since.elapsed().as_secs_f64(), ..Phase::default() }];
-            let run = RunReport { phases, ..RunReport::default() };
-            let cause = Diagnosis::new(&run, nodes, Vec::new()).cause(&run, 0.0);
-            Ok(Err(format!("connections were refused ({error}). {cause}")))
+            let phases = vec![Phase { to_s: connecting_since.elapsed().as_secs_f64(), measured: true, ..Phase::default() }];
+            let mut run = RunReport { phases, ..RunReport::default() };
+            session.diagnose(&mut run, nodes);
+            Ok(Err(format!("connections were refused ({error}); {}", run.culprit(&[], &run.measured()))))
         }
         (connected, _) => connected.map(Ok),
     }
@@ -183,7 +182,6 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
     let ((loaded, nodes), before, after) = CpuSnapshot::around(options.local_cluster.as_deref(), &scenario.phase, load).await;
     drop(limit);
     drop(measurement);
-    let machine_percent = after.machine_percent_since(&before);
     let loaded = loaded?;
     let generator = HeadlineMetric::cost("generator CPU", loaded.generator_cores(), "cores");
     let (mut run, _) = loaded.checkpoint().await?;
@@ -192,9 +190,8 @@ pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'
         run.metrics.extend(after.metrics_since(&before));
         run.metrics.push(generator);
     }
-    let diagnosis = Diagnosis::new(&run, nodes, session.warnings.clone());
-    let failure = failure_reason(&run, scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(&run, machine_percent)));
-    Ok(Trial { users, failure, report: Some(RunReport { diagnosis, ..run }) })
+    session.diagnose(&mut run, nodes);
+    Ok(Trial { users, failure: run.step_failure(&scenario.threshold), report: Some(run) })
 }
 
 /// Formats figures in cores, and any of slow time, as the end of a step's line.
@@ -203,17 +200,6 @@ fn describe_cpu(metrics: &[HeadlineMetric]) -> String {
     let parts: Vec<_> = cores.map(|metric| format!("{} {:.3}", metric.name.replace(" CPU", ""), metric.value)).collect();
     let cpu = (!parts.is_empty()).then(|| format!("CPU in cores: {}", parts.join(", ")));
     cpu.into_iter().chain(slow_time::note(metrics)).fold(String::new(), |line, part| line + ". " + &part)
-}
-
-fn failure_reason(run: &RunReport, scenario: &Scenario) -> Option<String> {
-    let measured = Phase {
-        actions: run.actions.clone(),
-        lag_p99_us: run.generator.lag.as_ref().map_or(0, |lag| lag.p99_us),
-        generator_cpu_percent: run.generator.cpu_percent,
-        ..Phase::default()
-    };
-    let incomplete = || run.integrity.unfinished.clone().unwrap_or_else(|| "not all requests and deliveries succeeded".to_owned());
-    judge::failure_reason(&measured, &scenario.threshold).or_else(|| (run.verdict == Verdict::Red).then(incomplete))
 }
 
 impl Trial {

@@ -6,7 +6,7 @@ use super::{RunReport, Verdict, judge};
 pub(crate) enum Conclusion {
     Passed,
     ThresholdMissed,
-    /// A latency threshold was missed while the harness itself was too slow.
+    /// A latency threshold was missed by no more than the harness's own delay can explain.
     NotCertified,
     /// No fault was found, but the run did not measure what it exists for.
     NoResult,
@@ -17,14 +17,13 @@ pub(crate) enum Conclusion {
 impl Conclusion {
     pub fn of(report: &RunReport) -> Self {
         let integrity = &report.integrity;
-        let has_found_nothing = integrity.violations() + integrity.unknown == 0 && !report.has_work();
         match (report.exit_code, report.verdict) {
             (judge::GREEN, Verdict::Green) => Self::Passed,
             (judge::THRESHOLD_MISSED, _) => Self::ThresholdMissed,
             (judge::NOT_CERTIFIED, _) => Self::NotCertified,
             (_, Verdict::Green) => Self::NoResult,
             (_, Verdict::Red) if integrity.unfinished.is_none() => Self::IntegrityFailed,
-            (_, Verdict::Red) if has_found_nothing => Self::NoResult,
+            (_, Verdict::Red) if report.missing_result().is_some() => Self::NoResult,
             (_, Verdict::Red) => Self::Unfinished,
         }
     }

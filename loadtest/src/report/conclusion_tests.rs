@@ -4,7 +4,7 @@ use super::*;
 use crate::measure::{ActionKind, Tally};
 use crate::report::diagnosis::{Diagnosis, NodeMetrics, NodeSample};
 use crate::report::slow_time::{self, MachineLoad};
-use crate::report::{HeadlineMetric, Integrity, Phase, html, screen, summary};
+use crate::report::{HeadlineMetric, Integrity, Phase, html, junit, screen, summary};
 use crate::scenario::Threshold;
 
 /// A run whose posts took 9 ms, judged against `limit_ms` after `change`.
@@ -19,7 +19,7 @@ fn judged(limit_ms: f64, change: impl FnOnce(&mut RunReport)) -> RunReport {
         ..RunReport::default()
     };
     change(&mut report);
-    report.judge(&[Threshold { of: "post.intended.p95_ms".into(), at_most: Some(limit_ms), at_least: None }], true);
+    report.judge(&[Threshold { of: "post.intended.p95_ms".into(), at_most: Some(limit_ms), ..Threshold::default() }], true);
     report
 }
 
@@ -57,6 +57,7 @@ fn every_output_has_the_word_and_the_colour_of_the_exit_code() {
         let [screen, summary, page] = outputs(&report);
         assert!(screen.lines().last().unwrap().starts_with(words) && summary.starts_with(words), "{words}: {screen}{summary}");
         assert!(page.contains(banner), "{words}");
+        assert_eq!(junit::document(&report).contains("<failure "), exit_code != 0, "{words}");
         for text in [screen, summary, page] {
             assert_eq!(text.contains("GREEN"), exit_code == 0, "{words}: {text}");
             assert_eq!(text.contains("MISSED"), exit_code > 1, "{words}: {text}");
@@ -96,10 +97,9 @@ fn a_saturated_machine_in_slow_time_is_a_limit_and_certifies_nothing() {
     load.add_second(99.0);
     let report = judged(1.0, |report| report.metrics = slow_time::metrics(4, 2, load));
     assert_eq!((report.exit_code, report.generator.certified), (judge::NOT_CERTIFIED, false));
-    let node = NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples: vec![NodeSample::default(); 5] };
+    let node = NodeMetrics { samples: vec![NodeSample::default(); 5], ..NodeMetrics::new(([127, 0, 0, 1], 9090).into()) };
     let report = RunReport { diagnosis: Diagnosis::new(&report, vec![node], Vec::new()), ..report };
-    for text in [screen::screen(&report), html::page(&report), report.diagnosis.cause(&report, 0.0)] {
+    for text in [screen::screen(&report), html::page(&report), summary::throughput(&report).unwrap()] {
         assert!(text.contains("the real machine") && !text.contains("No monitored resource"), "{text}");
     }
-    assert!(summary::throughput(&report).unwrap().ends_with("all cores were busy"));
 }

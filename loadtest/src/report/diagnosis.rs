@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::table::Table;
-use super::{RunReport, judge, slow_time};
+use super::{Moment, Phase, RunReport, judge, slow_time};
 use crate::measure::Samples;
 
 pub(crate) const STORE_MS_MAX: f64 = 50.0;
@@ -19,7 +19,7 @@ const STORE_LAG_FACTOR: f64 = 4.0;
 const SUSTAINED: usize = 3;
 const WINDOW: usize = 5;
 /// A node without a sample for longer was down or too busy to respond.
-const SAMPLE_GAP_S_MAX: f64 = 5.0;
+pub(super) const SAMPLE_GAP_S_MAX: f64 = 5.0;
 
 /// What limited a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -35,6 +35,14 @@ pub struct Diagnosis {
 pub struct NodeMetrics {
     /// The admin port.
     pub address: SocketAddr,
+    /// The ID by which commands, logs and dashboards name a cluster's node, at the start of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// Resident memory before the run created anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes_before: Option<u64>,
     pub samples: Vec<NodeSample>,
 }
 
@@ -95,11 +103,24 @@ impl fmt::Display for Saturation {
 }
 
 impl NodeMetrics {
+    pub fn new(address: SocketAddr) -> Self {
+        Self { address, id: None, version: None, memory_bytes_before: None, samples: Vec::new() }
+    }
+
+    pub(crate) fn name(&self) -> String {
+        self.id.map_or_else(|| self.address.to_string(), |id| format!("node {id} at {}", self.address))
+    }
+
+    /// The start and end of each period in which the node served no metrics.
+    pub(super) fn gaps(&self, duration_s: f64) -> impl Iterator<Item = (f64, f64)> {
+        let times = self.samples.iter().map(|sample| sample.at_s);
+        let intervals = std::iter::once(0.0_f64).chain(times.clone()).zip(times.chain([duration_s]));
+        intervals.filter(|(from_s, to_s)| to_s - from_s > SAMPLE_GAP_S_MAX)
+    }
+
     fn first_gap(&self, duration_s: f64) -> Option<String> {
-        let times = || self.samples.iter().map(|sample| sample.at_s);
-        let mut intervals = std::iter::once(0.0_f64).chain(times()).zip(times().chain([duration_s]));
-        let (from_s, to_s) = intervals.find(|&(from_s, to_s)| to_s - from_s > SAMPLE_GAP_S_MAX)?;
-        Some(format!("{} served no metrics from {from_s:.0} to {to_s:.0} s; it was down, unreachable or overloaded", self.address))
+        let (from_s, to_s) = self.gaps(duration_s).next()?;
+        Some(format!("{} served no metrics from {from_s:.0} to {to_s:.0} s; it was down, unreachable or overloaded", self.name()))
     }
 }
 
@@ -136,10 +157,30 @@ fn onset(resource: Resource, samples: impl Iterator<Item = (f64, Option<String>)
         .find_map(|i| Some(Saturation { resource, at_s: samples[i].0.round(), evidence: samples[i].1.clone()? }))
 }
 
-/// Describes the real machine if it was saturated in slow time. The nodes' metrics are in virtual time, and may not show that.
-fn real_machine(report: &RunReport) -> Option<String> {
-    let seconds = slow_time::saturated_s(&report.metrics);
-    (seconds > 0.0).then(|| format!("the real machine behind slow time, for {seconds} s"))
+/// The resources that saturated during `interval`, earliest first.
+pub(super) fn saturations(nodes: &[NodeMetrics], timeline: &[Moment], interval: &Phase) -> Vec<Saturation> {
+    let on_nodes = [Resource::Memory, Resource::Store, Resource::Cpu, Resource::Queue, Resource::Setting].map(|resource| {
+        let onsets = nodes.iter().filter_map(|node| {
+            let samples = node.samples.iter().filter(|sample| interval.contains(sample.at_s.round()));
+            let found = onset(resource, samples.map(|sample| (sample.at_s, sample.evidence(resource))))?;
+            Some(Saturation { evidence: format!("{} on {}", found.evidence, node.name()), ..found })
+        });
+        onsets.min_by(|a, b| a.at_s.total_cmp(&b.at_s))
+    });
+    let busy = |percent: f64| (percent > judge::CPU_PERCENT_MAX).then(|| format!("a worker used {percent:.0} % of a core"));
+    let seconds = timeline.iter().filter(|second| interval.contains(second.at_s));
+    let generator = onset(Resource::Generator, seconds.map(|second| (second.at_s, busy(second.generator_cpu_percent))));
+    let mut saturated: Vec<_> = on_nodes.into_iter().flatten().chain(generator).collect();
+    saturated.sort_by_key(|it| (it.at_s as u64, it.resource));
+    saturated
+}
+
+impl RunReport {
+    /// Adds what the nodes' admin ports reported during the run.
+    pub(crate) fn diagnose(&mut self, nodes: Vec<NodeMetrics>, warnings: Vec<String>) {
+        self.diagnosis = Diagnosis::new(self, nodes, warnings);
+        self.complete_usage();
+    }
 }
 
 impl Diagnosis {
@@ -147,47 +188,29 @@ impl Diagnosis {
         // The audit that follows the phases is not part of the load.
         nodes.iter_mut().for_each(|node| node.samples.retain(|sample| sample.at_s.round() <= report.duration_s()));
         warnings.extend(nodes.iter().filter_map(|node| node.first_gap(report.duration_s())));
-        let on_nodes = [Resource::Memory, Resource::Store, Resource::Cpu, Resource::Queue, Resource::Setting].map(|resource| {
-            let onsets = nodes.iter().filter_map(|node| {
-                let found = onset(resource, node.samples.iter().map(|sample| (sample.at_s, sample.evidence(resource))))?;
-                Some(Saturation { evidence: format!("{} on {}", found.evidence, node.address), ..found })
-            });
-            onsets.min_by(|a, b| a.at_s.total_cmp(&b.at_s))
-        });
-        let busy = |percent: f64| (percent > judge::CPU_PERCENT_MAX).then(|| format!("a worker used {percent:.0} % of a core"));
-        let generator = onset(Resource::Generator, report.timeline.iter().map(|it| (it.at_s, busy(it.generator_cpu_percent))));
-        let mut saturated: Vec<_> = on_nodes.into_iter().flatten().chain(generator).collect();
-        saturated.sort_by_key(|it| (it.at_s as u64, it.resource));
+        let saturated = saturations(&nodes, &report.timeline, &Phase { to_s: report.duration_s(), ..Phase::default() });
         Self { warnings, saturated, nodes }
+    }
+
+    /// Whether the nodes' metrics would have shown a saturated resource.
+    pub(super) fn is_conclusive(&self) -> bool {
+        !self.nodes.is_empty() && self.nodes.iter().all(|node| node.samples.len() >= SUSTAINED)
     }
 
     /// The conclusion and the warnings, one sentence each.
     pub fn findings(&self, report: &RunReport) -> Vec<String> {
         let labels = std::iter::once("First to saturate").chain(std::iter::repeat("Then"));
         let mut lines: Vec<_> = labels.zip(&self.saturated).map(|(label, it)| format!("{label}: {it}.")).collect();
-        lines.extend(real_machine(report).map(|machine| format!("Saturated: {machine}.")));
+        let saturated_s = slow_time::saturated_s(&report.metrics);
+        lines.extend((saturated_s > 0.0).then(|| format!("Saturated: the real machine behind slow time, for {saturated_s} s.")));
         if lines.is_empty() && !self.nodes.is_empty() {
-            let is_conclusive = self.nodes.iter().all(|node| node.samples.len() >= SUSTAINED);
             lines.push(
-                if is_conclusive { "No monitored resource saturated." } else { "Too few metrics samples to name a limit." }.to_owned(),
+                if self.is_conclusive() { "No monitored resource saturated." } else { "Too few metrics samples to name a limit." }
+                    .to_owned(),
             );
         }
         lines.extend(self.warnings.iter().map(|warning| format!("Warning: {warning}.")));
         lines
-    }
-
-    /// Names the resources behind a failed step. `machine_percent` is the use of all cores of the generator's machine.
-    pub fn cause(&self, report: &RunReport, machine_percent: f64) -> String {
-        let mut causes: Vec<_> = self.saturated.iter().map(Saturation::to_string).collect();
-        causes.extend(real_machine(report));
-        if machine_percent >= USED_PERCENT_MAX {
-            causes.push(format!("the CPU of the generator's machine, including any nodes on it ({machine_percent:.0} % of all cores)"));
-        }
-        match (causes.is_empty(), self.nodes.is_empty()) {
-            (false, _) => format!("Saturated: {}", causes.join("; ")),
-            (true, false) => "No monitored resource saturated".to_owned(),
-            (true, true) => "Pass --admin to see which resource saturated".to_owned(),
-        }
     }
 
     pub fn table(&self) -> Table<&NodeMetrics> {
@@ -200,7 +223,8 @@ impl Diagnosis {
             fullest.map_or_else(|| "–".to_owned(), |it| format!("{} {:.0} %", it.queue, it.queue_percent))
         };
         Table::of(&self.nodes)
-            .text("node (mean / peak)", |node| node.address)
+            .text("node (mean / peak)", |node| node.name())
+            .text("release", |node| node.version.as_deref().unwrap_or("–"))
             .value("CPU %", |node| mean_and_peak(node, 0, |it| it.cpu_percent))
             .value("memory MiB", |node| mean_and_peak(node, 0, |it| Some((it.memory_bytes >> 20) as f64)))
             .value("lag ms", |node| mean_and_peak(node, 1, |it| Some(it.lag_ms)))
@@ -213,14 +237,14 @@ impl Diagnosis {
 mod tests {
     use super::Resource::*;
     use super::*;
-    use crate::report::Phase;
 
     /// Diagnoses a run of 20 s. `change` receives each second and its sample, which is otherwise that of an idle node.
     fn saturated(change: impl Fn(u32, &mut NodeSample)) -> Vec<(Resource, f64)> {
         let mut samples: Vec<_> = (1..30).map(|n| NodeSample { at_s: f64::from(n), io_workers: 2, ..NodeSample::default() }).collect();
         samples.iter_mut().for_each(|sample| change(sample.at_s as u32, sample));
         let report = RunReport { phases: vec![Phase { to_s: 20.0, ..Phase::default() }], ..RunReport::default() };
-        let diagnosis = Diagnosis::new(&report, vec![NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples }], Vec::new());
+        let diagnosis =
+            Diagnosis::new(&report, vec![NodeMetrics { samples, ..NodeMetrics::new(([127, 0, 0, 1], 9090).into()) }], Vec::new());
         diagnosis.saturated.iter().map(|it| (it.resource, it.at_s)).collect()
     }
 
@@ -238,7 +262,7 @@ mod tests {
         let warnings = |last_s: u32| {
             let samples = (1..=last_s).map(|n| NodeSample { at_s: f64::from(n), ..NodeSample::default() }).collect();
             let report = RunReport { phases: vec![Phase { to_s: 20.0, ..Phase::default() }], ..RunReport::default() };
-            Diagnosis::new(&report, vec![NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples }], Vec::new()).warnings
+            Diagnosis::new(&report, vec![NodeMetrics { samples, ..NodeMetrics::new(([127, 0, 0, 1], 9090).into()) }], Vec::new()).warnings
         };
         assert!(warnings(19).is_empty());
         assert!(warnings(7)[0].starts_with("127.0.0.1:9090 served no metrics from 7 to 20 s"));

@@ -14,7 +14,9 @@ impl RunReport {
         if let Some(model) = value["machine"].as_str().map(str::to_owned) {
             value["machine"] = json!(Machine { model, ..Machine::default() });
         }
-        serde_json::from_value(value)
+        let mut report: Self = serde_json::from_value(value)?;
+        report.complete_usage();
+        Ok(report)
     }
 
     pub fn to_json(&self) -> serde_json::Result<Vec<u8>> {

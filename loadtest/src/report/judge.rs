@@ -1,14 +1,15 @@
-//! Pure. Evaluates a report: whether its latencies are certified, which thresholds it meets, and the exit code.
+//! Pure. The only place that decides whether a run, a phase or a capacity step has passed. `culprit` says why one has not.
 
-use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict, slow_time};
-use crate::measure::{ActionKind, Latencies, VIEWER_ACTIONS};
-use crate::scenario::{self, PERSONA_ACTIONS};
+use super::culprit::Culprit;
+use super::{Action, Integrity, Phase, RunReport, Threshold, Verdict, metric, slow_time};
+use crate::measure::{ActionKind, DELIVERY_ACTIONS};
+use crate::scenario;
 
 /// The exit code of a run that passed.
 pub const GREEN: u8 = 0;
 /// The exit code of a run that had a violation, could not be completed or has no result.
 pub(crate) const RED: u8 = 1;
-/// The exit code of a run that missed a latency threshold while the harness itself was too slow.
+/// The exit code of a run that missed only latency thresholds, and by no more than the harness's own delay can explain.
 pub(crate) const NOT_CERTIFIED: u8 = 98;
 pub(crate) const THRESHOLD_MISSED: u8 = 99;
 
@@ -19,189 +20,104 @@ pub(crate) const LAG_US_MAX: u64 = 5_000;
 pub(crate) const CERTIFICATION_RULE: &str = "a run is certified when its busiest worker used at most 80 % of a core over the measured phases, and 99 % of actions were sent \
  within 5 ms of their intended time";
 
-/// The metric that a threshold applies to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Metric {
-    PerSecond(ActionKind),
-    /// The statistic `at` of the latency of `action`.
-    Latency {
-        action: ActionKind,
-        from_intended: bool,
-        at: Statistic,
-    },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Statistic {
-    P50,
-    P90,
-    P95,
-    P99,
-    P999,
-    Max,
-    Mean,
-}
-
-impl Metric {
-    /// The error message lists the valid metric names.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let invalid = || unknown_metric(text);
-        let mut parts = text.split('.');
-        let kind = parts.next().and_then(ActionKind::of).ok_or_else(invalid)?;
-        let metric = match (parts.next(), parts.next(), parts.next()) {
-            (Some("per_second"), None, None) => Self::PerSecond(kind),
-            (Some(from @ ("intended" | "actual")), Some(statistic), None) => {
-                let statistic = statistic.strip_suffix("_ms").and_then(Statistic::parse).ok_or_else(invalid)?;
-                Self::Latency { action: kind, from_intended: from == "intended", at: statistic }
-            }
-            _ => return Err(invalid()),
-        };
-        Ok(metric)
-    }
-
-    /// Returns `None` if the action has no samples.
-    pub fn value(&self, actions: &[Action]) -> Option<f64> {
-        match self {
-            Self::PerSecond(kind) => Some(find_action(actions, *kind)?.per_second),
-            Self::Latency { at: statistic, .. } => statistic.ms(self.latency(actions)?),
-        }
-    }
-
-    fn latency<'a>(&self, actions: &'a [Action]) -> Option<&'a Latency> {
-        let Self::Latency { action: kind, from_intended, .. } = self else { return None };
-        let action = find_action(actions, *kind)?;
-        if *from_intended { action.from_intended.as_ref() } else { action.from_actual.as_ref() }
-    }
-}
-
-fn find_action(actions: &[Action], kind: ActionKind) -> Option<&Action> {
-    actions.iter().find(|action| action.name == kind.text())
-}
-
-impl Latency {
-    /// A report has no field for it. `None` if the histogram is damaged.
-    pub(crate) fn p95_us(&self) -> Option<u64> {
-        Some(Latencies::from_hdr(&self.hdr)?.at(0.95))
-    }
-}
-
-fn unknown_metric(text: &str) -> String {
-    let kinds: Vec<_> = ActionKind::ALL.iter().map(|kind| kind.text()).chain(VIEWER_ACTIONS).collect();
-    format!(
-        "unknown metric `{text}`; use <action>.<intended|actual>.<p50|p90|p95|p99|p999|max|mean>_ms, <action>.per_second or \
-         <action|all>.<error|refused>_percent; actions are {}",
-        kinds.join(", ")
-    )
-}
-
-/// Returns the value of a `Metric` or an error rate, or `None` if it has no samples. Fails if the name is unknown.
-pub(crate) fn measure(name: &str, actions: &[Action]) -> Result<Option<f64>, String> {
-    // A `Metric` can only name an `ActionKind`, so a viewer's action is measured under the name of one.
-    if let Some((subject, statistic)) = name.split_once('.').filter(|(subject, _)| VIEWER_ACTIONS.contains(subject)) {
-        let action = actions.iter().find(|action| action.name == subject);
-        let renamed = action.map(|action| Action { name: "deliver".to_owned(), ..action.clone() });
-        return measure(&format!("deliver.{statistic}"), renamed.as_slice()).map_err(|_| unknown_metric(name));
-    }
-    let Some((subject, rate @ ("error_percent" | "refused_percent"))) = name.split_once('.') else {
-        return Ok(Metric::parse(name)?.value(actions));
+/// Evaluates one threshold. The harness's lag only adds to a latency, so a threshold that is met counts in any run. A miss is left open
+/// if the harness may have caused it.
+fn evaluate(limit: &scenario::Threshold, interval: &Phase) -> Threshold {
+    let found = metric::value(&limit.of, interval).ok().flatten();
+    let is_met = |value: f64| limit.at_most.is_none_or(|max| value <= max) && limit.at_least.is_none_or(|min| value >= min);
+    let met = match found {
+        Some(value) if is_met(value) => Some(true),
+        Some(value) if metric::is_latency(&limit.of) && is_met(value - harness_delay_ms(&limit.of, interval).min(value)) => None,
+        // A metric without samples misses its threshold.
+        _ => Some(false),
     };
-    let kinds =
-        if subject == "all" { PERSONA_ACTIONS.to_vec() } else { vec![ActionKind::of(subject).ok_or_else(|| unknown_metric(name))?] };
-    let mut errors = 0_u64;
-    let mut attempts = 0_u64;
-    for action in actions.iter().filter(|action| kinds.iter().any(|kind| kind.text() == action.name)) {
-        errors += action.refused + if rate == "error_percent" { action.deferred } else { 0 };
-        attempts += action.done + action.refused + action.deferred;
-    }
-    // Users connect before the first phase, so a later one may have no attempt.
-    Ok((attempts > 0 || subject == "connect").then(|| errors as f64 * 100.0 / attempts.max(1) as f64))
+    Threshold { found, met, ..unjudged(limit) }
 }
 
-impl Statistic {
-    fn parse(text: &str) -> Option<Self> {
-        Some(match text {
-            "p50" => Self::P50,
-            "p90" => Self::P90,
-            "p95" => Self::P95,
-            "p99" => Self::P99,
-            "p999" => Self::P999,
-            "max" => Self::Max,
-            "mean" => Self::Mean,
-            _ => return None,
-        })
+fn unjudged(limit: &scenario::Threshold) -> Threshold {
+    let bound = limit.at_most.or(limit.at_least).unwrap_or_default();
+    Threshold { name: limit.of.clone(), phase: limit.phase.clone(), bound, ..Threshold::default() }
+}
+
+/// The most that the harness can have added to a latency metric.
+fn harness_delay_ms(metric: &str, interval: &Phase) -> f64 {
+    // A saturated worker also leaves responses unread, for a time that its lag does not show.
+    if interval.generator_cpu_percent > CPU_PERCENT_MAX {
+        return f64::INFINITY;
+    }
+    if interval.lag_p99_us <= LAG_US_MAX {
+        return 0.0;
+    }
+    let is_extreme = metric.ends_with("p999_ms") || metric.ends_with("max_ms");
+    let lag_us = if is_extreme { interval.lag_max_us } else { interval.lag_p99_us };
+    // The lag delays both the sending of a request and the reading of its response.
+    2.0 * lag_us as f64 / 1000.0
+}
+
+/// Evaluates each threshold in its own phase, or else in `measured`. That of a phase that did not run is not judged.
+fn evaluate_all(limits: &[scenario::Threshold], phases: &[Phase], measured: &Phase) -> Vec<Threshold> {
+    let judge = |limit| interval_of(limit, phases, measured).map_or_else(|| unjudged(limit), |interval| evaluate(limit, interval));
+    limits.iter().map(judge).collect()
+}
+
+fn interval_of<'a>(limit: &scenario::Threshold, phases: &'a [Phase], measured: &'a Phase) -> Option<&'a Phase> {
+    limit.phase.as_ref().map_or(Some(measured), |name| phases.iter().find(|phase| phase.name == *name))
+}
+
+/// Returns the threshold that stops a run now, at `at_s`. `phases` and `measured` hold the measurements so far.
+pub(crate) fn abort_reason(limits: &[scenario::Threshold], phases: &[Phase], measured: &Phase, at_s: f64) -> Option<Threshold> {
+    limits.iter().find_map(|limit| {
+        let interval = interval_of(limit, phases, measured)?;
+        let is_due = limit.abort_after?.seconds() <= interval.duration_s() || (limit.phase.is_some() && interval.to_s < at_s);
+        let threshold = evaluate(limit, interval);
+        // A rare action may still get its first sample.
+        (is_due && threshold.met == Some(false) && threshold.found.is_some()).then_some(Threshold { aborted_s: Some(at_s), ..threshold })
+    })
+}
+
+impl Threshold {
+    /// Includes a miss that the harness may have caused. It is meaningful only if the run's thresholds were judged.
+    pub(crate) fn is_missed(&self) -> bool {
+        self.met.map_or(self.found.is_some(), |met| !met)
     }
 
-    fn ms(self, latency: &Latency) -> Option<f64> {
-        let us = match self {
-            Self::P50 => latency.p50_us,
-            Self::P90 => latency.p90_us,
-            Self::P95 => latency.p95_us()?,
-            Self::P99 => latency.p99_us,
-            Self::P999 => latency.p999_us,
-            Self::Max => latency.max_us,
-            Self::Mean => return Some(latency.mean_us / 1000.0),
-        };
-        Some(us as f64 / 1000.0)
+    /// Whether the harness may have caused the miss.
+    pub(crate) fn is_open(&self) -> bool {
+        self.met.is_none() && self.found.is_some()
+    }
+
+    /// The metric with its phase, if it has one.
+    pub(crate) fn title(&self) -> String {
+        self.phase.as_ref().map_or_else(|| self.name.clone(), |phase| format!("{} in `{phase}`", self.name))
+    }
+
+    pub(crate) fn describe(&self) -> String {
+        let value = self.found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {value:.2}"));
+        let abort = self.aborted_s.map(|at_s| format!(", which stopped the run after {at_s:.0} s")).unwrap_or_default();
+        format!("{} {value} (threshold {}){abort}", self.title(), self.bound)
     }
 }
 
-/// Evaluates the scenario's thresholds against `actions`. The harness's lag only adds to a latency, so a threshold that
-/// is met counts in any run. A missed latency threshold is left open unless the run is certified.
-pub fn thresholds(limits: &[scenario::Threshold], actions: &[Action], certified: bool) -> Vec<Threshold> {
-    let judged = limits.iter().filter_map(|threshold| {
-        let value = measure(&threshold.of, actions).ok()?;
-        let is_met = |value: f64| threshold.at_most.is_none_or(|max| value <= max) && threshold.at_least.is_none_or(|min| value >= min);
-        let met = match value {
-            Some(value) if !is_met(value) && is_latency(&threshold.of) && !certified => None,
-            // A metric without samples misses its threshold.
-            value => Some(value.is_some_and(is_met)),
-        };
-        let limit = threshold.at_most.or(threshold.at_least).unwrap_or_default();
-        Some(Threshold { name: threshold.of.clone(), bound: limit, found: value, met })
-    });
-    judged.collect()
+/// Whether `action` is something that a user or a viewer requests, other than a connection.
+fn is_request(action: &Action) -> bool {
+    action.is_scheduled() || ["viewer_like", "viewer_post"].contains(&action.name.as_str())
 }
 
-fn is_latency(metric: &str) -> bool {
-    metric.ends_with("_ms")
+/// Describes an action that reached the server but never succeeded. A threshold on other actions would not notice it.
+fn failed_action(interval: &Phase) -> Option<String> {
+    let has_failed = |action: &&Action| action.done == 0 && action.refused + action.shed() + action.unanswered() > 0;
+    let Action { name, count, refused, deferred, .. } = interval.actions.iter().filter(|action| is_request(action)).find(has_failed)?;
+    Some(format!("no `{name}` succeeded: {count} started, {refused} refused, {deferred} retried; check the server's limits and log"))
 }
 
-pub(super) fn describe(Threshold { name, bound, found, .. }: &Threshold) -> String {
-    let value = found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {value:.2}"));
-    format!("{name} {value} (threshold {bound})")
+/// The thresholds that a phase misses as a step of a capacity search, where those without a phase apply to each measured one.
+fn step_misses(step: &Phase, limits: &[scenario::Threshold]) -> Vec<Threshold> {
+    let applies = |limit: &&scenario::Threshold| limit.phase.as_ref().map_or(step.measured, |name| *name == step.name);
+    limits.iter().filter(applies).map(|limit| evaluate(limit, step)).filter(Threshold::is_missed).collect()
 }
 
-/// Returns why a phase failed, if it did: the thresholds that it missed, its errors, and whether the harness may be the cause.
-pub(crate) fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<String> {
-    let mut missed = thresholds(limits, &phase.actions, true);
-    missed.retain(|threshold| threshold.met == Some(false));
-    if missed.is_empty() {
-        return None;
-    }
-    let mut reasons: Vec<_> = missed.iter().map(describe).collect();
-    let with_errors = phase.actions.iter().filter(|action| action.refused + action.deferred > 0);
-    reasons.extend(with_errors.map(|action| format!("{}: {} refused, {} retried", action.name, action.refused, action.deferred)));
-    let lag_ms = phase.lag_p99_us as f64 / 1000.0;
-    let cpu = phase.generator_cpu_percent;
-    let is_mostly_lag = |threshold: &Threshold| is_latency(&threshold.name) && threshold.found.is_some_and(|ms| lag_ms > ms / 2.0);
-    if cpu > CPU_PERCENT_MAX || missed.iter().any(is_mostly_lag) {
-        reasons.push(format!(
-            "the load generator fell behind (lag p99 {lag_ms:.1} ms, {cpu:.0} % of a core), so give it more workers or cores"
-        ));
-    }
-    Some(reasons.join("; "))
-}
-
-/// For phases of increasing load, returns the index of the last one that passed and the reason why the next one did not.
-pub(crate) fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Option<usize>, String) {
-    let mut last_passed = None;
-    for (index, phase) in phases.iter().enumerate().filter(|(_, phase)| phase.measured) {
-        if let Some(reason) = failure_reason(phase, limits) {
-            return (last_passed, format!("in `{}`, {reason}", phase.name));
-        }
-        last_passed = Some(index);
-    }
-    (last_passed, "no steps were left; increase --steps".to_owned())
+pub(crate) fn has_step_failed(step: &Phase, limits: &[scenario::Threshold]) -> bool {
+    !step_misses(step, limits).is_empty() || (step.measured && failed_action(step).is_some())
 }
 
 impl Integrity {
@@ -212,44 +128,100 @@ impl Integrity {
     }
 }
 
-/// Whether `action` is neither a connect nor a resume.
-fn is_work(action: &Action) -> bool {
-    ![ActionKind::Connect, ActionKind::Resume].iter().any(|kind| kind.text() == action.name)
-}
-
 impl RunReport {
     /// Sets the certification, threshold results, verdict and exit code from the measurements.
     pub(crate) fn judge(&mut self, limits: &[scenario::Threshold], is_history_clean: bool) {
         self.certify();
-        if self.integrity.unfinished.is_none() && !self.has_work() {
-            self.integrity.unfinished = Some(self.describe_idleness());
+        if self.integrity.unfinished.is_none() {
+            self.integrity.unfinished = self.missing_result();
         }
-        self.thresholds = thresholds(limits, &self.actions, self.generator.certified);
+        let mut thresholds = self.evaluate(limits);
         if !self.judges_thresholds() {
-            self.thresholds.iter_mut().for_each(|threshold| threshold.met = None);
+            thresholds.iter_mut().for_each(|threshold| threshold.met = None);
         }
+        self.thresholds = thresholds;
         self.verdict = self.integrity.verdict(is_history_clean);
         self.exit_code = self.exit_code();
     }
 
-    /// Whether any work succeeded in a measured phase.
-    pub(super) fn has_work(&self) -> bool {
-        self.actions.iter().any(|action| is_work(action) && action.done > 0)
+    fn evaluate(&self, limits: &[scenario::Threshold]) -> Vec<Threshold> {
+        let is_machine_saturated = slow_time::saturated_s(&self.metrics) > 0.0;
+        let mut thresholds = evaluate_all(limits, &self.phases, &self.measured());
+        for threshold in &mut thresholds {
+            let is_same = |other: &&Threshold| other.title() == threshold.title() && other.bound == threshold.bound;
+            // The responses that arrive after an abort must not turn it into a pass.
+            if let Some(aborted) = self.thresholds.iter().filter(is_same).find(|it| it.aborted_s.is_some()) {
+                *threshold = aborted.clone();
+            }
+            if is_machine_saturated && metric::is_latency(&threshold.name) && threshold.found.is_some() {
+                threshold.met = threshold.met.filter(|met| *met);
+            }
+        }
+        thresholds
     }
 
-    fn describe_idleness(&self) -> String {
-        let sum = |count: fn(&Action) -> u64| self.actions.iter().filter(|action| is_work(action)).map(count).sum::<u64>();
+    /// The measured phases as one interval.
+    pub(crate) fn measured(&self) -> Phase {
+        Phase::total(&self.phases, self.actions.clone(), &self.generator)
+    }
+
+    /// Says why a run without any violation still has no result, if it has none.
+    pub(super) fn missing_result(&self) -> Option<String> {
+        if self.integrity.violations() + self.integrity.unknown > 0 {
+            return None;
+        }
+        if let Some(reason) = failed_action(&self.measured()) {
+            return Some(reason);
+        }
+        let is_work = |action: &Action| match self.scenario.only_holds_connections {
+            true => action.name == ActionKind::Connect.text(),
+            false => is_request(action) || DELIVERY_ACTIONS.contains(&action.name.as_str()),
+        };
+        if self.actions.iter().any(|action| is_work(action) && action.done > 0) {
+            return None;
+        }
         let measured_s = self.measured_s();
-        match (sum(|action| action.count), self.stopped_s) {
-            (0, Some(at_s)) => format!("the run was interrupted after {at_s:.0} s, before any action was measured"),
-            (0, None) => format!(
+        Some(match self.stopped_s {
+            Some(at_s) => format!("the run was interrupted after {at_s:.0} s, before any action was measured"),
+            None if self.actions.iter().any(is_request) => format!("no action found a connection in the measured {measured_s:.0} s"),
+            None => format!(
                 "no post or other action was scheduled in the measured {measured_s:.0} s; raise --load, --duration or the number of users"
             ),
-            (started, _) => format!(
-                "no action succeeded in the measured {measured_s:.0} s: {started} started, {} refused; check the server's limits and log",
-                sum(|action| action.refused)
-            ),
+        })
+    }
+
+    /// Lists `missed` and names the culprit. `interval` is where they were measured, unless the first one has a phase of its own.
+    pub(crate) fn explain(&self, missed: &[Threshold], interval: &Phase) -> String {
+        let descriptions: Vec<_> = missed.iter().map(Threshold::describe).collect();
+        format!("{}; {}", descriptions.join("; "), self.culprit(missed, interval))
+    }
+
+    pub(crate) fn culprit(&self, missed: &[Threshold], interval: &Phase) -> Culprit {
+        let name = missed.first().and_then(|threshold| threshold.phase.as_ref());
+        let phase = self.phases.iter().find(|phase| Some(&phase.name) == name);
+        Culprit::of_failure(self, phase.unwrap_or(interval), missed)
+    }
+
+    /// Says why the run fails as one step of a capacity search, if it does. Overload often leaves such a run unfinished.
+    pub(crate) fn step_failure(&self, limits: &[scenario::Threshold]) -> Option<String> {
+        let measured = self.measured();
+        let missed: Vec<_> = self.evaluate(limits).into_iter().filter(Threshold::is_missed).collect();
+        if !missed.is_empty() {
+            return Some(self.explain(&missed, &measured));
         }
+        let reason = self.integrity.unfinished.as_deref().unwrap_or("not all requests and deliveries succeeded");
+        (self.verdict == Verdict::Red).then(|| format!("{reason}; {}", self.culprit(&[], &measured)))
+    }
+
+    /// For phases of increasing load, returns the index of the last one that passed and the reason why the next one did not.
+    pub(crate) fn last_passed_step(&self, limits: &[scenario::Threshold]) -> (Option<usize>, String) {
+        let failed = self.phases.iter().position(|phase| has_step_failed(phase, limits));
+        let last_passed = self.phases[..failed.unwrap_or(self.phases.len())].iter().rposition(|phase| phase.measured);
+        let Some(step) = failed.map(|index| &self.phases[index]) else {
+            return (last_passed, "no steps were left; increase --steps".to_owned());
+        };
+        let reason = failed_action(step).unwrap_or_else(|| self.explain(&step_misses(step, limits), step));
+        (last_passed, format!("in `{}`, {reason}", step.name))
     }
 
     /// The measurements of an interrupted or unfinished run are incomplete, so they neither meet nor miss a threshold.
@@ -294,7 +266,7 @@ impl RunReport {
             RED
         } else if self.thresholds.iter().any(|threshold| threshold.met == Some(false)) {
             THRESHOLD_MISSED
-        } else if self.thresholds.iter().any(|threshold| threshold.met.is_none()) {
+        } else if self.thresholds.iter().any(Threshold::is_open) {
             NOT_CERTIFIED
         } else {
             GREEN

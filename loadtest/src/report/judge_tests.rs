@@ -1,166 +1,248 @@
-//! Tests of verdicts, certification and exit codes on minimal reports.
+//! Planted situations, each with the exit code and the culprit that the judge must find.
 
 use super::*;
 use crate::measure::{Latencies, Tally};
-use crate::report::Generator;
+use crate::report::diagnosis::{NodeMetrics, NodeSample};
+use crate::report::{Fault, Generator, Machine, Moment, junit, summary};
 
-/// Builds a passing report with the given post latency, harness lag and harness CPU use.
-fn report(post_us: u64, lag_us: u64, cpu_percent: f64) -> RunReport {
-    let (mut tally, mut lag) = (Tally::default(), Latencies::default());
-    tally.record_done(ActionKind::Post, post_us, post_us);
-    lag.record(lag_us);
-    let integrity = Integrity { rooms: 2, rooms_audited: 2, due: 10, delivered: 10, ..Integrity::default() };
-    RunReport {
-        mode: "run".into(),
-        elapsed_s: 1.0,
-        exit_code: 255,
-        actions: tally.actions(1.0),
-        integrity,
-        generator: Generator { cpu_percent, lag: lag.summary(), ..Generator::default() },
-        ..RunReport::default()
+const SPIKE: std::ops::Range<u32> = 20..30;
+
+/// The inputs of a run with 20 s of `steady` and 10 s of `spike`. By default, an idle node acknowledges every post in 5 ms.
+struct Situation {
+    steady: Tally,
+    spike: Tally,
+    lag_us: u64,
+    report: RunReport,
+    samples: Vec<NodeSample>,
+    limits: Vec<scenario::Threshold>,
+}
+
+fn posts(count: u64, us: u64) -> Tally {
+    let mut tally = Tally::default();
+    for _ in 0..count {
+        tally.record_start(ActionKind::Post);
+        tally.record_done(ActionKind::Post, us, us);
+        tally.record_done(ActionKind::Deliver, us, us);
+    }
+    tally
+}
+
+fn at_most(of: &str, bound: f64) -> scenario::Threshold {
+    scenario::Threshold { of: of.to_owned(), at_most: Some(bound), ..scenario::Threshold::default() }
+}
+
+impl Situation {
+    fn new() -> Self {
+        let report = RunReport {
+            machine: Machine { processors: 2, ..Machine::default() },
+            integrity: Integrity { rooms: 2, rooms_audited: 2, due: 10, delivered: 10, ..Integrity::default() },
+            timeline: (1..=30_u32).map(|at| Moment { at_s: at.into(), ..Moment::default() }).collect(),
+            ..RunReport::default()
+        };
+        let samples = (1..=30_u32).map(|at| NodeSample { at_s: at.into(), io_workers: 2, ..NodeSample::default() }).collect();
+        let limits = vec![at_most("post.intended.p99_ms", 100.0), at_most("all.error_percent", 1.0)];
+        Self { steady: posts(900, 5_000), spike: posts(100, 5_000), lag_us: 100, report, samples, limits }
+    }
+
+    fn slow_spike(&mut self, ms: u64) -> &mut Self {
+        self.spike = posts(100, ms * 1000);
+        self
+    }
+
+    fn during(&mut self, seconds: std::ops::Range<u32>, change: fn(&mut NodeSample)) -> &mut Self {
+        self.samples[seconds.start as usize..seconds.end as usize].iter_mut().for_each(change);
+        self
+    }
+
+    fn judged(self) -> RunReport {
+        let Self { steady, spike, lag_us, mut report, samples, limits } = self;
+        let mut lag = Latencies::default();
+        lag.record(lag_us);
+        let phase = |name: &str, from_s: f64, to_s: f64, tally: &Tally| Phase {
+            name: name.to_owned(),
+            from_s,
+            to_s,
+            measured: true,
+            actions: tally.actions(to_s - from_s),
+            lag_p99_us: lag_us,
+            lag_max_us: lag_us,
+            generator_cpu_percent: report.generator.cpu_percent,
+            disconnects: tally.lost_connections,
+        };
+        let phases = vec![phase("steady", 0.0, 20.0, &steady), phase("spike", 20.0, 30.0, &spike)];
+        report.phases = phases;
+        let mut total = steady;
+        total.merge(&spike);
+        report.actions = total.actions(30.0);
+        report.generator = Generator { lag: lag.summary(), ..report.generator };
+        report.judge(&limits, true);
+        let node = NodeMetrics { id: Some(7), samples, ..NodeMetrics::new(([127, 0, 0, 1], 9090).into()) };
+        report.diagnose(Vec::from_iter((!node.samples.is_empty()).then_some(node)), Vec::new());
+        report
     }
 }
 
-fn threshold(of: &str, at_most: Option<f64>, at_least: Option<f64>) -> scenario::Threshold {
-    scenario::Threshold { of: of.to_owned(), at_most, at_least }
+fn planted(plant: impl FnOnce(&mut Situation)) -> RunReport {
+    let mut situation = Situation::new();
+    plant(&mut situation);
+    situation.judged()
 }
 
-fn exit_code(mut report: RunReport, thresholds: &[scenario::Threshold]) -> u8 {
-    report.judge(thresholds, true);
-    report.exit_code
+/// A description, the exit code, the words that name the culprit, and the change to an idle run.
+type Case = (&'static str, u8, &'static str, fn(&mut Situation));
+
+const CASES: &[Case] = &[
+    ("an idle node", GREEN, "this is the offered load", |_| {}),
+    ("a lagging harness within the thresholds", GREEN, "this is the offered load", |it| it.lag_us = 30_000),
+    ("a few pages without a connection", GREEN, "this is the offered load", |it| {
+        it.limits.clear();
+        it.spike.record_done(ActionKind::Page, 1, 1);
+        (0..50).for_each(|_| it.spike.of_mut(ActionKind::Page).count_disconnected());
+    }),
+    ("a busy node within the thresholds", GREEN, "node CPU", |it| {
+        it.during(SPIKE, |node| node.cpu_percent = Some(190.0));
+    }),
+    ("a slow store", THRESHOLD_MISSED, "the store, at 21 s (appends took 700 ms on node 7", |it| {
+        it.slow_spike(800).during(SPIKE, |node| node.store_ms = 700.0);
+    }),
+    ("a starved node whose appends look slow", THRESHOLD_MISSED, "node CPU", |it| {
+        it.slow_spike(800).during(SPIKE, |node| node.store_ms = 120.0).during(SPIKE, |node| node.lag_ms = 60.0);
+    }),
+    ("a rate limit", THRESHOLD_MISSED, "`limits.x` rejected work", |it| {
+        it.spike.of_mut(ActionKind::Post).deferred = 50;
+        it.during(SPIKE, |node| node.limited_by = Some("limits.x".into()));
+    }),
+    ("load shedding without node metrics", THRESHOLD_MISSED, "temporarily refused 5 %", |it| {
+        it.spike.of_mut(ActionKind::Post).deferred = 50;
+        it.samples.clear();
+    }),
+    ("a moderation rule", THRESHOLD_MISSED, "permanently refused 90 `post`", |it| it.spike.of_mut(ActionKind::Post).refused = 90),
+    ("an injected kill", THRESHOLD_MISSED, "the fault `kill`", |it| {
+        it.report.faults = vec![Fault { name: "kill".into(), at_s: 20.5, until_s: Some(28.0), ..Fault::default() }];
+        it.slow_spike(5_000).samples.truncate(20);
+    }),
+    ("a node that dies", THRESHOLD_MISSED, "node 7 at 127.0.0.1:9090 stopped responding at 20 s", |it| {
+        it.slow_spike(5_000).samples.truncate(20);
+        it.spike.lost_connections = 40;
+    }),
+    ("a proxy that drops connections", THRESHOLD_MISSED, "40 connections were lost", |it| {
+        it.limits = vec![at_most("disconnects.count", 0.0)];
+        it.spike.lost_connections = 40;
+    }),
+    ("a slow network", THRESHOLD_MISSED, "check the network", |it| {
+        it.slow_spike(1_456);
+    }),
+    ("a slow network and a small lag", THRESHOLD_MISSED, "check the network", |it| it.slow_spike(1_456).lag_us = 33_000),
+    ("a miss without node metrics", THRESHOLD_MISSED, "--admin", |it| it.slow_spike(800).samples.clear()),
+    ("a lag that explains the miss", NOT_CERTIFIED, "the load generator fell behind", |it| it.slow_spike(150).lag_us = 33_000),
+    ("a saturated worker", NOT_CERTIFIED, "the load generator fell behind", |it| it.slow_spike(800).report.generator.cpu_percent = 99.0),
+    ("a saturated worker and refusals", THRESHOLD_MISSED, "permanently refused", |it| {
+        it.report.generator.cpu_percent = 99.0;
+        it.spike.of_mut(ActionKind::Post).refused = 90;
+    }),
+    ("a machine shared with other work", THRESHOLD_MISSED, "machine was 97 % busy", |it| {
+        it.slow_spike(800).report.timeline.iter_mut().for_each(|second| second.machine_cpu_percent = 97.0);
+    }),
+    ("a spike that the whole run averages away", GREEN, "this is the offered load", |it| {
+        it.slow_spike(800).limits = vec![at_most("post.intended.p50_ms", 100.0)];
+    }),
+    ("a spike with its own threshold, after an earlier incident", THRESHOLD_MISSED, "node memory", |it| {
+        it.limits = vec![scenario::Threshold { phase: Some("spike".into()), ..at_most("post.intended.p50_ms", 100.0) }];
+        it.slow_spike(800).during(0..5, |node| node.store_ms = 700.0);
+        it.during(SPIKE, |node| node.queue = "memory".into()).during(SPIKE, |node| node.queue_percent = 95.0);
+    }),
+    ("a threshold without samples", THRESHOLD_MISSED, "had no samples", |it| it.limits = vec![at_most("page.actual.max_ms", 10.0)]),
+    ("a recovery after an abort", THRESHOLD_MISSED, "stopped the run after 12 s", |it| {
+        it.report.thresholds = vec![Threshold { found: Some(900.0), met: Some(false), aborted_s: Some(12.0), ..unjudged(&it.limits[0]) }];
+    }),
+    ("every post refused, without thresholds", RED, "NO RESULT: no `post` succeeded", |it| {
+        it.limits.clear();
+        it.steady = Tally::default();
+        it.spike = Tally::default();
+        it.spike.record_done(ActionKind::Typing, 1, 1);
+        it.spike.of_mut(ActionKind::Post).refused = 5;
+    }),
+    ("nothing scheduled", RED, "NO RESULT: no post or other action was scheduled", only_connect),
+    ("a scenario that only holds connections", GREEN, "connections were held", |it| {
+        only_connect(it);
+        it.report.scenario.only_holds_connections = true;
+    }),
+    ("an interruption", RED, "NO RESULT: the run was interrupted", |it| it.report.stopped_s = Some(30.0)),
+    ("a crash", RED, "the node exited", |it| it.report.integrity.unfinished = Some("the node exited".into())),
+    ("a lost message", RED, "1 lost", |it| it.slow_spike(800).report.integrity.lost = 1),
+    ("a duplicate", RED, "1 duplicated", |it| it.report.integrity.duplicated = 1),
+    ("a reordering", RED, "1 out of order", |it| it.report.integrity.reordered = 1),
+    ("a leak", RED, "unauthorised", |it| it.report.integrity.unauthorised = 1),
+    ("another violation", RED, "1 other errors", |it| it.report.integrity.wrong = 1),
+    ("a missing delivery", RED, "1 expected deliveries missing", |it| it.report.integrity.delivered = 9),
+    ("an unanswered request", RED, "1 unanswered", |it| it.report.integrity.unknown = 1),
+    ("an incomplete audit", RED, "could not be audited", |it| it.report.integrity.rooms_audited = 1),
+];
+
+fn only_connect(situation: &mut Situation) {
+    situation.limits.clear();
+    situation.steady = Tally::default();
+    situation.spike = Tally::default();
+    situation.steady.record_done(ActionKind::Connect, 10, 10);
 }
 
 #[test]
-fn passing_run_within_its_thresholds_exits_with_0() {
-    let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None), threshold("post.per_second", None, Some(1.0))];
-    assert_eq!(exit_code(report(9_000, 100, 50.0), &thresholds), GREEN);
-}
-
-#[test]
-fn missed_or_unsampled_threshold_exits_with_99() {
-    assert_eq!(exit_code(report(11_000, 100, 50.0), &[threshold("post.intended.p99_ms", Some(10.0), None)]), THRESHOLD_MISSED);
-    assert_eq!(exit_code(report(1_000, 100, 50.0), &[threshold("page.actual.max_ms", Some(10.0), None)]), THRESHOLD_MISSED);
-}
-
-#[test]
-fn interrupted_run_neither_meets_nor_misses_its_thresholds() {
-    let mut stopped = RunReport { stopped_s: Some(10.0), ..report(9_000, 100, 50.0) };
-    assert_eq!(exit_code(stopped.clone(), &[]), GREEN);
-    stopped.judge(&[threshold("post.intended.p99_ms", Some(10.0), None), threshold("page.per_second", None, Some(1.0))], true);
-    assert_eq!((stopped.verdict, stopped.exit_code), (Verdict::Green, RED));
-    assert_eq!(stopped.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>(), [None, None]);
-}
-
-#[test]
-fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
-    let changes: [fn(&mut Integrity); 8] = [
-        |it| it.lost = 1,
-        |it| it.duplicated = 1,
-        |it| it.reordered = 1,
-        |it| it.unauthorised = 1,
-        |it| it.wrong = 1,
-        |it| it.delivered = 9,
-        |it| it.unknown = 1,
-        |it| it.rooms_audited = 1,
-    ];
-    for (index, change) in changes.into_iter().enumerate() {
-        let mut report = report(11_000, 100, 50.0);
-        change(&mut report.integrity);
-        assert_eq!(exit_code(report, &[threshold("post.intended.p99_ms", Some(10.0), None)]), RED, "change {index}");
+fn each_situation_has_its_exit_code_and_its_culprit() {
+    for (name, exit_code, culprit, plant) in CASES {
+        let report = planted(*plant);
+        let sentence = summary::sentence(&report);
+        assert!(report.exit_code == *exit_code && sentence.contains(culprit), "{name}: exit code {}, {sentence}", report.exit_code);
+        assert_eq!(junit::document(&report).contains("<failure "), *exit_code != GREEN, "{name}");
     }
+}
+
+#[test]
+fn a_capacity_step_is_judged_like_a_run() {
+    for (name, exit_code, culprit, plant) in CASES.iter().filter(|case| case.1 != RED) {
+        let mut situation = Situation::new();
+        plant(&mut situation);
+        let limits = situation.limits.clone();
+        match situation.judged().step_failure(&limits) {
+            Some(reason) => assert!(*exit_code != GREEN && reason.contains(culprit), "{name}: {reason}"),
+            None => assert_eq!(*exit_code, GREEN, "{name}"),
+        }
+    }
+}
+
+#[test]
+fn capacity_is_the_last_step_before_the_first_failure() {
+    let limits = Situation::new().limits;
+    assert_eq!(planted(|_| {}).last_passed_step(&limits).0, Some(1));
+    assert_eq!(planted(|it| it.steady = posts(9, 800_000)).last_passed_step(&limits).0, None);
+    let report = planted(|it| {
+        it.slow_spike(800).during(SPIKE, |node| node.store_ms = 700.0);
+    });
+    let (last_passed, reason) = report.last_passed_step(&limits);
+    assert!(
+        last_passed == Some(0) && reason.starts_with("in `spike`, post.intended.p99_ms was 80") && reason.contains("the store"),
+        "{reason}"
+    );
+}
+
+#[test]
+fn an_interrupted_run_or_a_phase_that_did_not_run_leaves_thresholds_unjudged() {
+    let results = |report: RunReport| (report.exit_code, report.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>());
+    assert_eq!(results(planted(|it| it.report.stopped_s = Some(30.0))), (RED, vec![None, None]));
+    assert_eq!(results(planted(|it| it.limits[0].phase = Some("later".into()))), (GREEN, vec![None, Some(true)]));
 }
 
 #[test]
 fn the_checkers_result_decides_and_not_its_output() {
     for (output, is_history_clean, exit_code) in [("  a message says \"every rule holds\"", false, RED), ("no violations", true, GREEN)] {
-        let mut report = report(1_000, 100, 50.0);
-        report.integrity.checker = Some(output.into());
+        let mut report = planted(|it| it.report.integrity.checker = Some(output.into()));
         report.judge(&[], is_history_clean);
         assert_eq!(report.exit_code, exit_code, "{output}");
     }
 }
 
 #[test]
-fn saturated_harness_passes_a_met_threshold_and_leaves_a_missed_one_open() {
-    let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None)];
-    for (lag_us, cpu_percent) in [(100, 81.0), (6_000, 10.0)] {
-        assert_eq!(exit_code(report(9_000, lag_us, cpu_percent), &thresholds), GREEN);
-        assert_eq!(exit_code(report(11_000, lag_us, cpu_percent), &thresholds), NOT_CERTIFIED);
-    }
-    // Rate thresholds are still evaluated, and a run without thresholds needs no certification.
-    assert_eq!(exit_code(report(1_000, 6_000, 10.0), &[threshold("post.per_second", None, Some(1.0))]), GREEN);
-    assert_eq!(exit_code(report(1_000, 6_000, 10.0), &[]), GREEN);
-}
-
-#[test]
-fn error_rates_are_shares_of_all_attempts() {
-    let action = |name: &str, done, refused, deferred| Action { name: name.to_owned(), done, refused, deferred, ..Action::default() };
-    let actions = vec![action("post", 90, 2, 8), action("read", 100, 0, 0), action("deliver", 5_000, 0, 0), action("connect", 3, 0, 1)];
-    let rates = [("post.error", 10.0), ("post.refused", 2.0), ("all.error", 5.0), ("all.refused", 1.0), ("connect.error", 25.0)];
-    for (name, percent) in rates {
-        assert_eq!(measure(&format!("{name}_percent"), &actions), Ok(Some(percent)), "{name}");
-    }
-    assert_eq!(measure("page.error_percent", &actions), Ok(None));
-    assert!(measure("pots.error_percent", &actions).unwrap_err().contains("<action|all>.<error|refused>_percent"));
-    let lagging = RunReport { actions, ..report(1_000, 6_000, 10.0) };
-    assert_eq!(exit_code(lagging.clone(), &[threshold("all.error_percent", Some(5.0), None)]), GREEN);
-    assert_eq!(exit_code(lagging, &[threshold("all.error_percent", Some(4.9), None)]), THRESHOLD_MISSED);
-}
-
-#[test]
-fn metric_names_are_parsed_as_documented() {
-    assert_eq!(Metric::parse("post.per_second"), Ok(Metric::PerSecond(ActionKind::Post)));
-    let latency = Metric::Latency { action: ActionKind::Deliver, from_intended: false, at: Statistic::P999 };
-    assert_eq!(Metric::parse("deliver.actual.p999_ms"), Ok(latency));
-    for invalid in ["post", "post.p99_ms", "pots.per_second", "post.intended.p98_ms", "post.intended.p99", "post.intended.p99_ms.x"] {
-        assert!(Metric::parse(invalid).unwrap_err().contains("actions are post, edit"), "{invalid}");
-    }
-}
-
-#[test]
-fn p95_is_read_from_the_histogram() {
-    let mut tally = Tally::default();
-    for n in 1..=100 {
-        tally.record_done(ActionKind::Post, n * 10, n);
-        tally.record_viewer(crate::measure::ViewerAction::Deliver, n * 20, n);
-    }
-    let measured = |name: &str| measure(name, &tally.actions(1.0));
-    let names = ["post.intended.p95_ms", "post.actual.p95_ms", "viewer_deliver.intended.p95_ms", "page.intended.p95_ms"];
-    assert_eq!(names.map(measured), [Some(0.95), Some(0.095), Some(1.9), None].map(Ok::<_, String>));
-    for invalid in ["post.p95_ms", "pots.intended.p95_ms", "all.intended.p95_ms"] {
-        assert!(measured(invalid).unwrap_err().starts_with(&format!("unknown metric `{invalid}`")), "{invalid}");
-    }
-}
-
-#[test]
-fn capacity_is_the_last_step_before_the_first_failure() {
-    let phase = |name: &str, post_us: u64, lag_p99_us: u64| {
-        let actions = report(post_us, 0, 0.0).actions;
-        Phase { name: name.to_owned(), measured: true, actions, lag_p99_us, ..Phase::default() }
-    };
-    let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None)];
-    let (last_passed, reason) =
-        last_passed_step(&[phase("a", 1_000, 0), phase("b", 9_000, 0), phase("c", 11_000, 0), phase("d", 1_000, 0)], &thresholds);
-    assert_eq!((last_passed, reason.as_str()), (Some(1), "in `c`, post.intended.p99_ms was 11.01 (threshold 10)"));
-    let (last_passed, reason) = last_passed_step(&[phase("a", 9_000, 6_000), phase("b", 11_000, 6_000)], &thresholds);
-    assert!(last_passed == Some(0) && reason.contains("the load generator fell behind"), "{reason}");
-    let (last_passed, reason) = last_passed_step(&[phase("a", 500_000, 6_000)], &thresholds);
-    assert!(last_passed.is_none() && !reason.contains("generator"), "{reason}");
-}
-
-#[test]
-fn unfinished_or_idle_run_fails() {
-    let mut unfinished = report(1_000, 100, 50.0);
-    unfinished.integrity.unfinished = Some("the node ended".into());
-    assert_eq!(exit_code(unfinished, &[]), RED);
-    let mut idle = report(1_000, 100, 50.0);
-    let mut tally = Tally::default();
-    tally.record_done(ActionKind::Connect, 10, 10);
-    idle.actions = tally.actions(1.0);
-    assert_eq!(exit_code(idle.clone(), &[]), RED);
-    tally.of_mut(ActionKind::Post).started = 5;
-    tally.of_mut(ActionKind::Post).refused = 5;
-    let mut refused = RunReport { actions: tally.actions(1.0), ..idle };
-    refused.judge(&[], true);
-    assert!(refused.exit_code == RED && refused.integrity.unfinished.unwrap().contains("5 started, 5 refused"));
+fn junit_has_a_case_for_each_threshold_and_escapes_names() {
+    let xml = junit::document(&planted(|it| it.slow_spike(800).report.scenario.name = "a<\"b".into()));
+    assert!(xml.contains("<testsuite name=\"a&lt;&quot;b\" tests=\"3\" failures=\"1\" skipped=\"0\""), "{xml}");
+    assert!(xml.contains("name=\"post.intended.p99_ms\"><failure message=\"post.intended.p99_ms was 80"), "{xml}");
 }

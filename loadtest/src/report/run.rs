@@ -65,6 +65,9 @@ pub struct ScenarioEcho {
     pub seed: u64,
     /// The effective scenario, as TOML.
     pub toml: String,
+    /// Whether no persona acts, so that holding the connections is the result.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_holds_connections: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -82,7 +85,7 @@ pub struct Server {
     pub version: Option<String>,
     /// Non-default settings as `section.key=value`, if the run started the node.
     pub config: Vec<String>,
-    /// Nodes whose processes could be monitored locally.
+    /// The nodes that were monitored, as local processes or through their admin ports.
     pub nodes: Vec<Node>,
 }
 
@@ -91,12 +94,16 @@ pub struct Node {
     pub name: String,
     /// User and system CPU time over all phases, including unmeasured ones.
     pub cpu_us: u64,
+    /// This node's CPU time in the measured phases, divided by the deliveries of all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_us_per_delivery: Option<f64>,
-    /// Private memory after creating users and rooms, before any connection.
+    /// Memory before any connection: private memory of a local process, or else resident memory.
     #[serde(default)]
     pub memory_bytes_before: u64,
     pub memory_bytes_max: u64,
+    /// The node's I/O workers, one per core by default. Present only if it was monitored through its admin port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cores: Option<u32>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -109,7 +116,12 @@ pub struct Phase {
     pub actions: Vec<Action>,
     /// Harness scheduling lag in this phase.
     pub lag_p99_us: u64,
+    #[serde(default)]
+    pub lag_max_us: u64,
     pub generator_cpu_percent: f64,
+    /// Users' connections that ended although neither the scenario nor a `reconnect` asked for it.
+    #[serde(default)]
+    pub disconnects: u64,
 }
 
 /// An injected fault, marked on the timeline.
@@ -135,9 +147,12 @@ pub struct Action {
     pub late: u64,
     /// Number rejected permanently.
     pub refused: u64,
-    /// Number rejected temporarily and retried.
+    /// Number that failed temporarily. The scenario's own offline periods cause none.
     #[serde(rename = "put_off")]
     pub deferred: u64,
+    /// The part of `put_off` that failed for lack of a connection, rather than by the server's refusal.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub disconnected: u64,
     /// Completions per second over the measured phases; for `connect` and `resume`, over all phases.
     pub per_second: f64,
     /// Latency from the intended send time, as a user would experience it. An unanswered request counts with the time that it waited.
@@ -180,6 +195,12 @@ pub struct Moment {
     pub lag_p99_us: u64,
     /// CPU use of the busiest worker, as a percentage of one core.
     pub generator_cpu_percent: f64,
+    /// CPU use of the load generator's machine, as a percentage of all its cores.
+    #[serde(default)]
+    pub machine_cpu_percent: f64,
+    /// Unplanned disconnects, as in `Phase`.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub disconnects: u64,
     /// In the order of `server.nodes`.
     pub nodes: Vec<NodeMoment>,
 }
@@ -302,12 +323,18 @@ pub struct Generator {
 pub struct Threshold {
     /// Metric name from the scenario, such as `deliver.intended.p99_ms`.
     pub name: String,
+    /// The phase that it applies to; by default, all measured phases together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phase: Option<String>,
     pub bound: f64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub found: Option<f64>,
-    /// Absent if it could not be evaluated, for example in an uncertified run. Null in an unfinished run.
+    /// Absent if its phase did not run, or if the harness may have caused the miss. Null in an unfinished run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub met: Option<bool>,
+    /// When this threshold stopped the run, if it did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aborted_s: Option<f64>,
 }
 
 /// A headline result.
@@ -326,6 +353,11 @@ fn is_zero(count: &u64) -> bool {
 }
 
 impl Action {
+    /// The temporary refusals by the server.
+    pub(crate) fn shed(&self) -> u64 {
+        self.deferred.saturating_sub(self.disconnected)
+    }
+
     /// The requests that have a latency but never completed.
     pub(crate) fn unanswered(&self) -> u64 {
         self.from_intended.as_ref().map_or(0, |latency| latency.count.saturating_sub(self.done))
@@ -342,6 +374,31 @@ impl Phase {
     pub fn duration_s(&self) -> f64 {
         self.to_s - self.from_s
     }
+
+    /// Whether the second that ends at `at_s` is part of this phase.
+    pub(crate) fn contains(&self, at_s: f64) -> bool {
+        self.from_s < at_s && at_s <= self.to_s
+    }
+
+    pub(crate) fn overlaps(&self, from_s: f64, to_s: f64) -> bool {
+        from_s < self.to_s && to_s >= self.from_s
+    }
+
+    /// Combines the measured ones of `phases`, whose totals are in `actions` and `generator`.
+    pub(crate) fn total(phases: &[Self], actions: Vec<Action>, generator: &Generator) -> Self {
+        let measured = || phases.iter().filter(|phase| phase.measured);
+        Self {
+            name: String::new(),
+            from_s: measured().next().map_or(0.0, |phase| phase.from_s),
+            to_s: measured().next_back().map_or(0.0, |phase| phase.to_s),
+            measured: true,
+            actions,
+            lag_p99_us: generator.lag.as_ref().map_or(0, |lag| lag.p99_us),
+            lag_max_us: generator.lag.as_ref().map_or(0, |lag| lag.max_us),
+            generator_cpu_percent: generator.cpu_percent,
+            disconnects: measured().map(|phase| phase.disconnects).sum(),
+        }
+    }
 }
 
 impl RunReport {
@@ -353,6 +410,11 @@ impl RunReport {
     /// The duration of the measured phases, which `actions` covers.
     pub(crate) fn measured_s(&self) -> f64 {
         self.phases.iter().filter(|phase| phase.measured).map(Phase::duration_s).sum()
+    }
+
+    /// The unplanned disconnects in all phases.
+    pub(crate) fn disconnects(&self) -> u64 {
+        self.phases.iter().map(|phase| phase.disconnects).sum()
     }
 
     pub fn action(&self, name: &str) -> Option<&Action> {

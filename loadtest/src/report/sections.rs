@@ -61,6 +61,12 @@ pub fn notes(report: &RunReport, out: &mut impl Page) {
     if let Some(at_s) = report.stopped_s {
         out.paragraph("note", format!("The run was interrupted after {at_s:.0} s."));
     }
+    let mut with_disconnects = report.timeline.iter().filter(|second| second.disconnects > 0).map(|second| second.at_s);
+    if let Some(first_s) = with_disconnects.next() {
+        let last_s = with_disconnects.next_back().unwrap_or(first_s);
+        let count = counted(grouped(report.disconnects()), "unplanned disconnect");
+        out.paragraph("note", format!("{count} between {:.0} and {last_s:.0} s.", first_s - 1.0));
+    }
     if let late @ 1.. = report.integrity.uncompared {
         out.paragraph("note", format!("{late} events arrived too late to be compared across recipients."));
     }
@@ -81,14 +87,16 @@ pub fn thresholds(report: &RunReport, out: &mut impl Page) {
     }
     let result = |threshold: &Threshold| match threshold.met {
         _ if !report.judges_thresholds() => ("not judged", "word open"),
+        None if !threshold.is_open() => ("not judged", "word open"),
         Some(true) => ("met", "word kept"),
         // Only a capacity search passes with such a threshold, which it measures over all steps.
         _ if Conclusion::of(report) == Conclusion::Passed => ("exceeded, which ends the search", "word"),
+        Some(false) if threshold.aborted_s.is_some() => ("MISSED, which stopped the run", "word missed"),
         Some(false) => ("MISSED", "word missed"),
         None => ("MISSED, possibly because the harness lagged", "word open"),
     };
     let table = Table::of(&report.thresholds)
-        .text("metric", |it| &it.name)
+        .text("metric", |it| it.title())
         .number("threshold", |it| it.bound)
         .number("measured", |it| it.found.unwrap_or(f64::NAN))
         .styled("", result);
@@ -123,6 +131,7 @@ pub fn latencies(report: &RunReport, out: &mut impl Page) {
         .text("phase", |it| &it.name)
         .value("connections after 1 s", |it| grouped(connections(it.from_s + 1.0)))
         .value("at the end", |it| grouped(connections(it.to_s)))
+        .value("unplanned disconnects", |it| grouped(it.disconnects))
         .value("delivery p99", |it| at(&latency(it, "deliver"), |it| it.p99_us));
     if report.action("viewer_deliver").is_some() {
         phases = phases.value("to viewers", |it| at(&latency(it, "viewer_deliver"), |it| it.p99_us));
@@ -133,7 +142,7 @@ pub fn latencies(report: &RunReport, out: &mut impl Page) {
 pub fn nodes(report: &RunReport, out: &mut impl Page) {
     out.heading("Nodes");
     if report.server.nodes.is_empty() {
-        out.paragraph("soft", "No node process could be monitored from the load generator's machine.");
+        out.paragraph("soft", "No node was monitored. Pass --admin to measure a running deployment.");
     }
     let nodes = Table::of(&report.server.nodes)
         .text("", |it| &it.name)

@@ -3,10 +3,10 @@
 use std::fmt::Write;
 
 use super::conclusion::Conclusion;
-use super::limit::Limit;
-use super::screen::{grouped, ms};
+use super::culprit::Culprit;
+use super::screen::{counted, grouped, ms};
 use super::table::Table;
-use super::{Integrity, RunReport, judge, sections, slow_time};
+use super::{Integrity, RunReport, sections, slow_time};
 
 const LINE_WIDTH: usize = 80;
 /// The number of violations that the summary lists.
@@ -26,6 +26,10 @@ pub(crate) fn sentence(report: &RunReport) -> String {
     let conclusion = Conclusion::of(report);
     match (conclusion, throughput(report)) {
         (Conclusion::Passed, Some(throughput)) => format!("GREEN: integrity checks passed at {throughput}."),
+        (Conclusion::Passed, None) if report.scenario.only_holds_connections => {
+            let held = grouped(report.timeline.iter().map(|second| second.connections).max().unwrap_or(0));
+            format!("GREEN: {held} connections were held, with {}.", counted(report.disconnects(), "unplanned disconnect"))
+        }
         (Conclusion::Passed, None) => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
         _ => format!("{}: {}.", conclusion.title(), failure_reason(report)),
     }
@@ -37,8 +41,7 @@ pub(super) fn failure_reason(report: &RunReport) -> String {
     let problems = problems(integrity);
     match (Conclusion::of(report), &integrity.unfinished) {
         (_, Some(reason)) => problems.map_or_else(|| reason.clone(), |problems| format!("{reason}; until then, {problems}")),
-        (Conclusion::ThresholdMissed, None) => missed_thresholds(report),
-        (Conclusion::NotCertified, None) => format!("{}; the harness was late too, which may be a cause", missed_thresholds(report)),
+        (Conclusion::ThresholdMissed | Conclusion::NotCertified, None) => missed_thresholds(report),
         (Conclusion::NoResult, None) => match report.stopped_s {
             Some(at_s) => format!("the run was interrupted after {at_s:.0} s"),
             None => format!("`{}` measured none of its results; the run may have been too short", report.mode),
@@ -51,9 +54,13 @@ pub(super) fn failure_reason(report: &RunReport) -> String {
 }
 
 fn missed_thresholds(report: &RunReport) -> String {
-    let missed: Vec<_> = report.thresholds.iter().filter(|threshold| threshold.met != Some(true)).map(judge::describe).collect();
+    let missed: Vec<_> = report.thresholds.iter().filter(|threshold| threshold.is_missed()).cloned().collect();
     // Benchmarks and searches have limits of their own.
-    if missed.is_empty() { format!("a result of `{}` is outside its limit", report.mode) } else { missed.join("; ") }
+    if missed.is_empty() {
+        format!("a result of `{}` is outside its limit", report.mode)
+    } else {
+        report.explain(&missed, &report.measured())
+    }
 }
 
 /// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
@@ -61,8 +68,7 @@ pub(crate) fn throughput(report: &RunReport) -> Option<String> {
     let post = report.action("post")?;
     let deliver = report.action("deliver")?;
     let latency = deliver.from_intended.as_ref()?;
-    let limit =
-        report.diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
+    let limit = Culprit::of_load(report).map_or_else(|| "this is the offered load, not the node's limit".to_owned(), |it| it.to_string());
     // Latencies include harness lag, so in an uncertified run they are an upper bound.
     let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
     let posts = rate(post.per_second);

@@ -6,27 +6,19 @@ use super::stages::Setup;
 use super::{LoadResults, collect};
 use crate::client::{Api, Target};
 use crate::history::{Entry, Recorder};
-use crate::measure::DELIVERY_ACTIONS;
 use crate::process;
 use crate::report::{self, FORMAT, Machine, RunReport, ScenarioEcho, Server, Verdict};
 use crate::scenario::{Scenario, Span};
 
 pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResults, rooms: usize) -> RunReport {
     let Setup { options, started_us, .. } = *setup;
-    let LoadResults { collector, faults, monitor, stopped_s, outcomes, .. } = results;
+    let LoadResults { collector, faults, monitor, stopped_s, aborted_by, outcomes, .. } = results;
     let integrity = collect::integrity(outcomes, rooms as u64);
-    let delivered: u64 = collector
-        .phases()
-        .iter()
-        .flat_map(|phase| &phase.actions)
-        .filter(|it| DELIVERY_ACTIONS.contains(&it.name.as_str()))
-        .map(|it| it.done)
-        .sum();
     let phases = collector.phases();
     let actions = collector.actions();
     let generator = collector.generator(u64::from(scenario.population.users + setup.prepared.viewers()));
     let (timeline, slices) = collector.into_timeline();
-    RunReport {
+    let mut report = RunReport {
         format: FORMAT,
         id: format!("{started_us:x}"),
         mode: options.mode.clone(),
@@ -40,13 +32,14 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
             description: scenario.description.clone(),
             seed: scenario.seed,
             toml: scenario.to_toml(),
+            only_holds_connections: scenario.persona.values().all(|persona| persona.per_minute == 0.0),
         },
         machine: machine(),
         server: Server {
             address: options.addresses.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(", "),
             version: None,
             config: options.config.clone(),
-            nodes: monitor.summary(delivered),
+            nodes: monitor.summary(),
         },
         phases,
         faults,
@@ -55,18 +48,21 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         timeline,
         slices,
         integrity,
-        thresholds: Vec::new(),
+        thresholds: aborted_by.into_iter().collect(),
         diagnosis: Default::default(),
         metrics: Vec::new(),
-    }
+    };
+    report.complete_usage();
+    report
 }
 
 /// Records the planned and the injected faults, so that the checker can reject a run whose faults did not happen.
 pub(super) fn write_faults(folder: &std::path::Path, scenario: &Scenario, report: &RunReport) -> std::io::Result<()> {
     let mut recorder = Recorder::harness(folder)?;
+    let aborted_s = report.thresholds.iter().find_map(|threshold| threshold.aborted_s);
     for fault in &scenario.fault {
         // Faults scheduled after an early stop do not count as planned.
-        let until_s = report.stopped_s.unwrap_or(f64::INFINITY);
+        let until_s = report.stopped_s.or(aborted_s).unwrap_or(f64::INFINITY);
         let at_s = |n: u32| fault.at.seconds() + f64::from(n) * fault.every.map_or(0.0, Span::seconds);
         let times = (0..fault.times).filter(|n| at_s(*n) < until_s).count() as u32;
         if times > 0 {

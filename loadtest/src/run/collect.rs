@@ -83,10 +83,19 @@ impl Collector {
             violations: pending.violations,
             lag_p99_us: pending.tally.lag.at(0.99),
             generator_cpu_percent: pending.cpu_us_max as f64 / 10_000.0,
+            machine_cpu_percent: 0.0,
+            disconnects: pending.tally.lost_connections,
             nodes: nodes(),
         };
         self.timeline.push(moment.clone());
         Some((moment, pending.tally))
+    }
+
+    /// Sets the CPU use of the whole machine in the latest complete second.
+    pub(crate) fn set_machine_cpu(&mut self, percent: f64) {
+        if let Some(moment) = self.timeline.last_mut() {
+            moment.machine_cpu_percent = percent;
+        }
     }
 
     fn add_late(&mut self, phase: usize, tally: Tally) {
@@ -147,23 +156,45 @@ impl Collector {
 
     /// Returns the totals, with each rate over the duration in which its action was counted.
     pub fn actions(&self) -> Vec<report::Action> {
-        let phases = self.phases();
+        self.actions_in(&self.phases())
+    }
+
+    fn actions_in(&self, phases: &[report::Phase]) -> Vec<report::Action> {
         let total_s = phases.iter().map(report::Phase::duration_s).sum();
         let measured_s = phases.iter().filter(|phase| phase.measured).map(report::Phase::duration_s).sum();
         self.total().actions_over(|kind| if matches!(kind, ActionKind::Connect | ActionKind::Resume) { total_s } else { measured_s })
     }
 
+    /// Returns the threshold with `abort_after` that the measurements up to `at_s` miss, if the phases are still running.
+    pub(crate) fn abort_reason(&self, at_s: f64) -> Option<report::Threshold> {
+        let limits = &self.scenario.threshold;
+        if at_s >= self.duration_s() || limits.iter().all(|limit| limit.abort_after.is_none()) {
+            return None;
+        }
+        let phases = self.phases_until(at_s);
+        let measured = report::Phase::total(&phases, self.actions_in(&phases), &self.generator(0));
+        report::judge::abort_reason(limits, &phases, &measured, at_s)
+    }
+
     pub fn phases(&self) -> Vec<report::Phase> {
+        self.phases_until(self.duration_s())
+    }
+
+    fn phases_until(&self, until_s: f64) -> Vec<report::Phase> {
         let mut from_s = 0.0;
         let phases = self.scenario.phase.iter().zip(&self.phases).zip(&self.busy_us).map(|((phase, tally), busy)| {
-            let name = phase.name.clone();
-            let measured = phase.measured;
-            let duration_s = phase.duration.seconds();
-            let to_s = (from_s + duration_s).min(self.duration_s());
-            let lag_p99_us = tally.lag.at(0.99);
-            let generator_cpu_percent = percent(*busy);
-            let summary =
-                report::Phase { name, from_s, to_s, measured, actions: tally.actions(to_s - from_s), lag_p99_us, generator_cpu_percent };
+            let to_s = (from_s + phase.duration.seconds()).min(until_s);
+            let summary = report::Phase {
+                name: phase.name.clone(),
+                from_s,
+                to_s,
+                measured: phase.measured,
+                actions: tally.actions(to_s - from_s),
+                lag_p99_us: tally.lag.at(0.99),
+                lag_max_us: tally.lag.max(),
+                generator_cpu_percent: percent(*busy),
+                disconnects: tally.lost_connections,
+            };
             from_s = to_s;
             summary
         });
@@ -301,6 +332,25 @@ mod tests {
         let post = &collector.actions()[0];
         assert_eq!((post.done, post.late, post.unanswered(), post.per_second), (3, 0, 1, 1.0));
         assert_eq!(post.from_intended.as_ref().unwrap().p99_us, 1_000);
+    }
+
+    #[test]
+    fn a_threshold_aborts_once_its_phases_have_run_for_long_enough() {
+        let abort_at = |threshold: &str| {
+            let text = format!("{}\n[[threshold]]\n{threshold}", scenario().to_toml());
+            let mut collector = Collector::new(&Scenario::read(&text).unwrap(), 1);
+            (0..5).find_map(|number| {
+                let (moment, _) = collector.add_second(&second(number, 2_000), Vec::new)?;
+                collector.abort_reason(moment.at_s)?.aborted_s
+            })
+        };
+        let slow = "of = 'post.intended.p50_ms'\nat_most = 1\n";
+        assert_eq!(abort_at(slow), None);
+        assert_eq!(abort_at(&format!("{slow}abort_after = '2s'")), Some(4.0));
+        assert_eq!(abort_at(&format!("{slow}abort_after = '1s'\nphase = 'warm'")), Some(1.0));
+        assert_eq!(abort_at(&format!("{slow}abort_after = '9s'\nphase = 'warm'")), Some(3.0));
+        assert_eq!(abort_at("of = 'post.per_second'\nat_least = 1\nabort_after = '1s'"), None);
+        assert_eq!(abort_at("of = 'page.intended.p50_ms'\nat_most = 1\nabort_after = '1s'"), None);
     }
 
     #[test]

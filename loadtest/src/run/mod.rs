@@ -64,6 +64,7 @@ use crate::client::Trust;
 use crate::cluster::LocalCluster;
 use crate::deployment::Deployment;
 use crate::measure::{ActionKind, Tally};
+use crate::process::MachineTicks;
 use crate::report::{self, Moment, RunReport};
 use crate::scenario::{FaultRequirement, Scenario};
 use collect::Collector;
@@ -241,6 +242,8 @@ struct LoadResults {
     faults: Vec<report::Fault>,
     monitor: ResourceMonitor,
     stopped_s: Option<f64>,
+    /// The threshold that stopped the run.
+    aborted_by: Option<report::Threshold>,
     /// Each worker's latest totals: those of its verification or, if that failed, those at the end of the load.
     outcomes: Vec<Outcome>,
     /// Why the run cannot be verified, such as a node that exited.
@@ -271,6 +274,8 @@ async fn run_phases(
     let mut outcomes = vec![Outcome::default(); fleet.workers() as usize];
     let mut quiet_workers = 0;
     let mut stopped_s = None;
+    let mut aborted_by = None;
+    let mut machine = MachineTicks::read();
     let mut fatal_error = None;
     let has_no_node_faults = scenario.fault.iter().all(|fault| fault.kind.requirement() == FaultRequirement::Nothing);
     // The operator of a cluster may stop its nodes on purpose.
@@ -282,7 +287,11 @@ async fn run_phases(
                 (_, WorkerMessage::Second(second)) => {
                     let moment = collector.add_second(&second, || monitor.sample(clock.now_us()));
                     if let Some((moment, tally)) = moment {
-                        if options.until_missed && has_phase_failed(scenario, &collector, moment.at_s) {
+                        let before = std::mem::replace(&mut machine, MachineTicks::read());
+                        collector.set_machine_cpu(machine.percent_since(&before));
+                        let abort_reason = collector.abort_reason(moment.at_s);
+                        if abort_reason.is_some() || (options.until_missed && has_phase_failed(scenario, &collector, moment.at_s)) {
+                            aborted_by = aborted_by.or(abort_reason);
                             collector.stop(moment.at_s);
                             fleet.broadcast(&CoordinatorMessage::Stop).await;
                         }
@@ -301,26 +310,25 @@ async fn run_phases(
                 }
                 (_, message) => bail!("unexpected message from a worker: {message:?}"),
             },
-            () = options.stop.requested(), if stopped_s.is_none() && quiet_workers == 0 => {
+            () = options.stop.requested(), if stopped_s.is_none() && aborted_by.is_none() && quiet_workers == 0 => {
                 let now_s = clock.now_us().saturating_sub(at_us) as f64 / 1e6;
                 stopped_s = Some(now_s);
                 collector.stop(now_s);
                 fleet.broadcast(&CoordinatorMessage::Stop).await;
             }
-            step = faults.next(), if stopped_s.is_none() && fatal_error.is_none() => match step? {
+            step = faults.next(), if stopped_s.is_none() && aborted_by.is_none() && fatal_error.is_none() => match step? {
                 faults::Step::Cut { share, offline_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, offline_us }).await,
                 faults::Step::Report(fault) => on_event(RunEvent::Fault(fault)),
             },
         }
     }
     monitor.sample(clock.now_us());
-    Ok(LoadResults { collector, faults: faults.finish().await?, monitor, stopped_s, outcomes, fatal_error })
+    Ok(LoadResults { collector, faults: faults.finish().await?, monitor, stopped_s, aborted_by, outcomes, fatal_error })
 }
 
-/// Whether a measured phase ended at `at_s` and failed.
+/// Whether a phase ended at `at_s` and failed.
 fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bool {
-    let ended = collector.phase_ended_at(at_s).filter(|i| scenario.phase[*i].measured);
-    ended.is_some_and(|i| report::judge::failure_reason(&collector.phases()[i], &scenario.threshold).is_some())
+    collector.phase_ended_at(at_s).is_some_and(|i| report::judge::has_step_failed(&collector.phases()[i], &scenario.threshold))
 }
 
 /// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.

@@ -210,13 +210,10 @@ impl ResourceMonitor {
         self.readings.iter_mut().map(|(node, reading)| reading.sample(node, interval_us)).collect()
     }
 
-    /// CPU time per delivery is reported only for a single node, because deliveries are not attributed to nodes.
-    pub fn summary(&self, delivered: u64) -> Vec<Node> {
-        let delivered = if self.readings.len() == 1 { delivered } else { 0 };
+    pub fn summary(&self) -> Vec<Node> {
         let nodes = self.readings.iter().map(|(node, reading)| {
             let Reading { total_cpu_us: cpu_us, memory_bytes_before, memory_bytes_max, .. } = *reading;
-            let cpu_us_per_delivery = (delivered > 0).then(|| cpu_us as f64 / delivered as f64);
-            Node { name: node.name.clone(), cpu_us, cpu_us_per_delivery, memory_bytes_before, memory_bytes_max }
+            Node { name: node.name.clone(), cpu_us, memory_bytes_before, memory_bytes_max, ..Node::default() }
         });
         nodes.collect()
     }

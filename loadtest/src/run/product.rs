@@ -273,8 +273,12 @@ impl Action<'_> {
     }
 
     async fn wait_to_retry(&self, error: Error, retries: &mut Retries) -> Result<()> {
+        let is_refusal = matches!(error, Error::Problem(_) | Error::Status { status: 429, .. });
         retries.wait(error).await?;
-        self.shared.accounting.borrow_mut().tally.of_mut(self.kind).deferred += 1;
+        let mut accounting = self.shared.accounting.borrow_mut();
+        let stats = accounting.tally.of_mut(self.kind);
+        stats.deferred += 1;
+        stats.disconnected += u64::from(!is_refusal);
         self.target.update(|target| self.shared.targets.next(target));
         Ok(())
     }

@@ -287,6 +287,7 @@ impl Worker {
     /// The first second's statistics include the set-up, for its connects. Its reconnects must not appear to belong to the phases.
     fn start_counting_reconnects(&self) {
         *self.shared.accounting.borrow_mut().tally.of_mut(ActionKind::Resume) = ActionStats::default();
+        self.shared.accounting.borrow_mut().tally.lost_connections = 0;
         self.shared.disconnects.borrow_mut().start_stage();
         self.shared.accounts.take_refreshes();
     }
@@ -296,7 +297,7 @@ impl Worker {
         let user = self.numbers.binary_search(&action.user).ok().map(|index| &self.users[index]);
         let Some(user) = user.filter(|user| user.is_active_at(intended_us)) else { return };
         match action.activity {
-            Activity::Offline { us } => user.cut(Duration::from_micros(us)),
+            Activity::Offline { us } => user.cut(Duration::from_micros(us), &self.shared),
             Activity::Act { action: kind, room, bytes } => {
                 // Two clock readings may differ by a microsecond, so the actual time is clamped to the scheduled time.
                 let timing = Timing { intended_us, actual_us: self.shared.clock.now_us().max(intended_us) };
@@ -312,7 +313,7 @@ impl Worker {
 
     /// Cuts the lowest-numbered users and viewers, so that every cut affects the same ones.
     fn cut(&self, share: f64, duration: Duration) {
-        self.users.iter().take((self.online as f64 * share).ceil() as usize).for_each(|user| user.cut(duration));
+        self.users.iter().take((self.online as f64 * share).ceil() as usize).for_each(|user| user.cut(duration, &self.shared));
         self.viewers.send(move |viewers| viewers.cut(share, duration.as_micros() as u64));
     }
 

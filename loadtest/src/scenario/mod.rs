@@ -284,16 +284,22 @@ fn default_times() -> u32 {
 }
 
 /// A limit on a result. The run exits with 99 if it is missed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Threshold {
     /// `<action>.<intended|actual>.<p50|p90|p95|p99|p999|max|mean>_ms`, as in `deliver.intended.p99_ms`,
-    /// `<action>.per_second` or `<action|all>.<error|refused>_percent`.
+    /// `<action>.per_second`, `<action|all>.<error|refused>_percent` or `disconnects.count`.
     pub of: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_least: Option<f64>,
+    /// The name of the phase that it applies to; by default, all measured phases together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub phase: Option<String>,
+    /// Stop the run as soon as the threshold is missed, once its phases have run for this long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub abort_after: Option<Span>,
 }
 
 pub(crate) const PERSONA_ACTIONS: &[ActionKind] = {

@@ -5,7 +5,7 @@ use std::fmt;
 use super::position::locate;
 use super::{Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, Scenario, Threshold};
 use crate::measure::ActionKind;
-use crate::report::judge;
+use crate::report::{self, metric};
 use crate::run::text::MARKER_BYTES_MAX;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,7 +66,10 @@ impl Scenario {
         self.persona.iter().for_each(|(name, persona)| persona.validate(&format!("persona.{name}"), &mut errors));
         self.phase.iter().enumerate().for_each(|(n, phase)| phase.validate(&format!("phase.{n}"), &mut errors));
         self.fault.iter().enumerate().for_each(|(n, fault)| fault.validate(&format!("fault.{n}"), self.duration_us(), &mut errors));
-        self.threshold.iter().enumerate().for_each(|(n, threshold)| threshold.validate(&format!("threshold.{n}"), &mut errors));
+        self.threshold
+            .iter()
+            .enumerate()
+            .for_each(|(n, threshold)| threshold.validate(&format!("threshold.{n}"), &self.phase, &mut errors));
         self.validate_headcount(&mut errors);
         errors.into_iter().map(|(key, message)| ScenarioError { line: locate(text, &key), key, message }).collect()
     }
@@ -158,8 +161,12 @@ impl Fault {
 }
 
 impl Threshold {
-    fn validate(&self, path: &str, errors: &mut KeyErrors) {
-        if let Err(message) = judge::measure(&self.of, &[]) {
+    fn validate(&self, path: &str, phases: &[Phase], errors: &mut KeyErrors) {
+        if self.phase.as_ref().is_some_and(|name| phases.iter().filter(|phase| phase.name == *name).count() != 1) {
+            let names: Vec<_> = phases.iter().map(|phase| phase.name.as_str()).collect();
+            errors.push((format!("{path}.phase"), format!("must name exactly one of the phases: {}", names.join(", "))));
+        }
+        if let Err(message) = metric::value(&self.of, &report::Phase::default()) {
             errors.push((format!("{path}.of"), message));
         }
         if self.at_most.is_some() == self.at_least.is_some() {
@@ -240,6 +247,13 @@ mod tests {
         let fault = |more: &str| errors_for("duration = \"1s\"\n", &format!("duration = \"1s\"\n[[fault]]\ndo = \"disconnect\"\n{more}\n"));
         assert_eq!(fault("at = \"2s\""), "line 15, `fault.0.at`: the fault is scheduled after the last phase");
         assert!(fault("at = \"0s\"\ntimes = 3").starts_with("line 13, `fault.0.every`: a repeated fault"));
+    }
+
+    #[test]
+    fn threshold_on_an_unknown_phase_is_rejected() {
+        let threshold = "duration = \"1s\"\n[[threshold]]\nof = \"disconnects.count\"\nat_most = 0\nphase = \"spkie\"\n";
+        let errors = errors_for("duration = \"1s\"\n", threshold);
+        assert!(errors.contains("`threshold.0.phase`: must name exactly one of the phases"), "{errors}");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Pure. Compares two sets of runs and tests the differences for significance. The result is meaningful only if the machines were alike.
 
 mod bootstrap;
+mod gate;
 mod sample;
 mod settings;
 mod table;
@@ -9,14 +10,15 @@ pub use table::interval;
 
 use bootstrap::Interval;
 
-use super::{RunReport, Verdict, slow_time};
+use super::{Action, RunReport, Threshold, Verdict, judge, slow_time};
 use crate::measure::Samples;
 
 pub(crate) const METHOD: &str = "Method: the measured part of each run is split into up to 60 slices, each with its own histograms. Every result is \
  bootstrapped 1,000 times by resampling slices with replacement (with several runs per side, runs are resampled first). The \
  interval covers the central 95 % of the changes. A result is better or worse if its interval excludes zero; expect one false \
  positive in twenty. Runs with fewer than 5 slices are inconclusive. Results with one value per run differ significantly if \
- each side has at least 4 runs and the sides do not overlap (p below 0.03).";
+ each side has at least 4 runs and the sides do not overlap (p below 0.03). Error rates differ significantly if they are at least \
+ 0.1 percentage points and three standard errors apart.";
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
@@ -25,6 +27,8 @@ pub struct Comparison {
     /// The number of runs on each side.
     pub runs: (usize, usize),
     pub rows: Vec<Row>,
+    /// The thresholds that fail a run of the second side, but none of the first.
+    pub newly_missed: Vec<Threshold>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -69,9 +73,9 @@ impl Change {
 }
 
 impl Row {
-    /// The change from the first side to the second.
+    /// The change from the first side to the second. It is infinite for a rise from zero.
     pub(crate) fn change_percent(&self) -> f64 {
-        if self.first == 0.0 { 0.0 } else { (self.second / self.first - 1.0) * 100.0 }
+        if self.first == self.second { 0.0 } else { (self.second / self.first - 1.0) * 100.0 }
     }
 }
 
@@ -80,6 +84,11 @@ const QUANTILES: &[(&str, f64)] = &[("p50", 0.5), ("p90", 0.9), ("p99", 0.99), (
 const TAIL_SAMPLES_MIN: f64 = 10.0;
 /// The minimum runs per side for results that have one value per run.
 const RUNS_MIN: usize = 4;
+/// Errors come in bursts, so a smaller difference in their rate is noise even in a long run.
+const ERROR_POINTS_MIN: f64 = 0.1;
+const STANDARD_ERRORS_MIN: f64 = 3.0;
+/// These actions follow a lost connection or a slow reader, so a lower rate is better.
+const RECOVERY_ACTIONS: [&str; 5] = ["resume", "replay", "viewer_resume", "viewer_replay", "viewer_gap"];
 
 /// Each side must contain at least one run.
 pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
@@ -88,6 +97,7 @@ pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
     for name in distinct(names) {
         if second.iter().any(|run| run.action(name).is_some()) {
             rows.extend(action_rows(name, first, second));
+            rows.extend(error_row(name, first, second));
         }
     }
     rows.extend(cpu_row(first, second));
@@ -95,7 +105,17 @@ pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
     for name in distinct(results.map(|metric| metric.name.as_str())) {
         rows.extend(headline_row(name, first, second));
     }
-    Comparison { caveats: caveats(first, second), runs: (first.len(), second.len()), rows }
+    Comparison { caveats: caveats(first, second), runs: (first.len(), second.len()), rows, newly_missed: newly_missed(first, second) }
+}
+
+/// A capacity search passes although it misses thresholds, so the exit code decides whether a run's misses count.
+fn missed(runs: &[RunReport]) -> impl Iterator<Item = &Threshold> {
+    let failed = runs.iter().filter(|run| matches!(run.exit_code, judge::THRESHOLD_MISSED | judge::NOT_CERTIFIED));
+    failed.flat_map(|run| &run.thresholds).filter(|threshold| threshold.is_missed())
+}
+
+fn newly_missed(first: &[RunReport], second: &[RunReport]) -> Vec<Threshold> {
+    missed(second).filter(|threshold| missed(first).all(|earlier| earlier.title() != threshold.title())).cloned().collect()
 }
 
 fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
@@ -113,7 +133,7 @@ fn is_same_scenario(first: &[RunReport], second: &[RunReport]) -> bool {
 }
 
 /// Whether all runs have the same factor of slow time, or none.
-pub(crate) fn has_one_factor(first: &[RunReport], second: &[RunReport]) -> bool {
+fn has_one_factor(first: &[RunReport], second: &[RunReport]) -> bool {
     first.iter().chain(second).all(|run| slow_time::factor(&run.metrics) == slow_time::factor(&first[0].metrics))
 }
 
@@ -140,6 +160,9 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
             if slow_time::saturated_s(&run.metrics) > 0.0 {
                 caveats.push(format!("{name} saturated the real machine in slow time"));
             }
+            if run.thresholds.iter().any(|threshold| threshold.aborted_s.is_some()) {
+                caveats.push(format!("{name} was stopped early by a threshold"));
+            }
             if run.stopped_s.is_some() {
                 caveats.push(format!("{name} was interrupted"));
             }
@@ -156,7 +179,7 @@ fn action_rows(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row
     let change = (rates.1 / rates.0 - 1.0) * 100.0;
     let is_comparable = is_same_scenario(first, second);
     let interval = sample::rate_change([first, second], name).filter(|it| is_comparable && (it.low..=it.high).contains(&change));
-    let mut rows = vec![row(name.to_owned(), "per second", rates, false, interval)];
+    let mut rows = vec![row(name.to_owned(), "per second", rates, RECOVERY_ACTIONS.contains(&name), interval)];
     let [from, to] = [first, second].map(|runs| RunReport::merged_latencies(runs, name));
     let has_enough_samples = |quantile: f64| from.count().min(to.count()) as f64 * (1.0 - quantile) >= TAIL_SAMPLES_MIN;
     for &(text, quantile) in QUANTILES.iter().filter(|(_, quantile)| has_enough_samples(*quantile)) {
@@ -166,12 +189,24 @@ fn action_rows(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row
     rows
 }
 
-/// Compares the nodes' CPU time per delivery.
-fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
-    let cpu_per_delivery = |run: &RunReport| {
-        let nodes = run.server.nodes.iter().filter_map(|node| node.cpu_us_per_delivery);
-        (!run.server.nodes.is_empty()).then(|| nodes.sum::<f64>())
+/// Compares the share of an action's attempts that failed, if any did.
+fn error_row(name: &str, first: &[RunReport], second: &[RunReport]) -> Option<Row> {
+    let sum = |count: fn(&Action) -> u64| {
+        [first, second].map(|runs| runs.iter().filter_map(|run| run.action(name)).map(count).sum::<u64>() as f64)
     };
+    let errors = sum(Action::errors);
+    let attempts = sum(Action::attempts).map(|count| count.max(1.0));
+    let pooled = (errors[0] + errors[1]) / (attempts[0] + attempts[1]);
+    let standard_error = 100.0 * (pooled * (1.0 - pooled) * (1.0 / attempts[0] + 1.0 / attempts[1])).sqrt();
+    let [first, second] = [0, 1].map(|side| 100.0 * errors[side] / attempts[side]);
+    let is_significant = (second - first).abs() >= ERROR_POINTS_MIN.max(STANDARD_ERRORS_MIN * standard_error);
+    let change = Change::of(is_significant.then_some(second < first), true);
+    (pooled > 0.0).then(|| Row { name: format!("{name} errors"), unit: "%", first, second, interval: None, less_is_better: true, change })
+}
+
+/// Compares the CPU time of all nodes per delivery.
+fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
+    let cpu_per_delivery = |run: &RunReport| run.usage().cpu_us_per_delivery();
     let side_mean = |runs: &[RunReport]| Some(runs.iter().map(cpu_per_delivery).collect::<Option<Samples>>()?.mean());
     let interval = sample::cpu_change([first, second]);
     Some(row("node CPU per delivery".to_owned(), "µs", (side_mean(first)?, side_mean(second)?), true, interval))

@@ -2,8 +2,8 @@
 
 use super::RunReport;
 use super::bootstrap::{self, Interval};
-use crate::measure::{DELIVERY_ACTIONS, Latencies};
-use crate::report::Slice;
+use crate::measure::Latencies;
+use crate::report::{Slice, Usage};
 
 /// The slices of each run of one side.
 type Runs<T> = Vec<Vec<T>>;
@@ -33,8 +33,8 @@ pub(crate) fn cpu_change(sides: [&[RunReport]; 2]) -> Option<Interval> {
     ratio_change(sides, |run, slice| {
         // A sample covers the second that ends at `at_s`.
         let samples = run.timeline.iter().filter(|moment| moment.at_s > slice.from_s && moment.at_s <= slice.to_s);
-        let cpu_us = samples.flat_map(|moment| &moment.nodes).map(|node| node.cpu_percent * 10_000.0).sum();
-        (cpu_us, DELIVERY_ACTIONS.iter().map(|name| count(slice, name)).sum())
+        let usage = Usage::of(samples);
+        (usage.cpu_s, usage.deliveries as f64)
     })
 }
 

@@ -23,10 +23,11 @@ impl Comparison {
             .text("", |row| format!("{} {}", row.name, row.unit))
             .number(&side("first", self.runs.0), |row| row.first)
             .number(&side("second", self.runs.1), |row| row.second)
-            .value("change", |row| format!("{:+.1} %", row.change_percent()))
+            .value("change", change)
             .value("95 % interval", interval)
             .styled("", |row| (row.change.text(), class(row.change)));
         out.table(&table);
+        self.newly_missed.iter().for_each(|threshold| out.paragraph("note", format!("Newly missed: {}.", threshold.describe())));
         let counts = [Change::Better, Change::Worse, Change::None, Change::Unknown].map(|it| format!("{} {}", self.count(it), it.text()));
         out.heading(&counts.join(" · "));
         out.paragraph("soft", METHOD);
@@ -39,6 +40,11 @@ impl fmt::Display for Comparison {
         self.write(&mut text);
         f.write_str(&text)
     }
+}
+
+fn change(row: &Row) -> String {
+    let percent = row.change_percent();
+    if percent.is_finite() { format!("{percent:+.1} %") } else { "new".to_owned() }
 }
 
 pub fn interval(row: &Row) -> String {

@@ -122,3 +122,43 @@ fn a_report_with_earlier_key_names_has_the_same_scenario() {
     assert!(is_same_scenario(&earlier, &with_toml(current)));
     assert!(!is_same_scenario(&earlier, &with_toml(&current.replace("1s", "2s"))));
 }
+
+#[test]
+fn the_gate_fails_on_new_errors_and_newly_missed_thresholds() {
+    let with_errors = |refused: u64| {
+        let mut run = noisy_run(10, 1_000);
+        run.actions[0].refused = refused;
+        run
+    };
+    let with_miss = |exit_code: u8, met: Option<bool>| {
+        let thresholds = vec![Threshold { name: "post.intended.p99_ms".into(), found: Some(9.0), met, ..Threshold::default() }];
+        RunReport { exit_code, thresholds, ..with_errors(0) }
+    };
+    let cases = [
+        ("errors rise from none", with_errors(0), with_errors(200), 99),
+        ("errors fall", with_errors(200), with_errors(0), 0),
+        ("a few errors", with_errors(0), with_errors(3), 0),
+        ("a new miss", with_errors(0), with_miss(99, Some(false)), 99),
+        ("a new miss that the harness may have caused", with_errors(0), with_miss(98, None), 98),
+        ("the baseline's miss", with_miss(99, Some(false)), with_miss(99, Some(false)), 0),
+        ("the end of a capacity search", with_errors(0), with_miss(0, Some(false)), 0),
+    ];
+    for (name, first, second, exit_code) in cases {
+        let [first, second] = [[first], [second]];
+        assert_eq!(compare(&first, &second).exit_code(&first, &second, Some(5_000.0)).unwrap(), exit_code, "{name}");
+    }
+}
+
+#[test]
+fn fewer_reconnects_are_better() {
+    let resumes = |per_slice: usize| {
+        let mut run = run(30, move |n| vec![500; per_slice + n % 3]);
+        run.actions[0].name = "resume".to_owned();
+        for slice in &mut run.slices {
+            slice.actions = [("resume".to_owned(), slice.actions["post"].clone())].into();
+        }
+        [run]
+    };
+    assert_eq!(change(&resumes(100), &resumes(7), "resume"), Change::Better);
+    assert_eq!(change(&resumes(7), &resumes(100), "resume"), Change::Worse);
+}

@@ -96,7 +96,8 @@ pub fn throughput(report: &RunReport, out: &mut Markup) {
 }
 
 pub fn nodes(report: &RunReport, out: &mut Markup) {
-    if report.timeline.iter().all(|moment| moment.nodes.is_empty()) {
+    // `diagnosis` draws the nodes that were monitored through their admin ports.
+    if !report.has_local_nodes() || report.timeline.iter().all(|moment| moment.nodes.is_empty()) {
         return;
     }
     out.open("div", "charts");
@@ -124,7 +125,7 @@ pub(crate) fn diagnosis(report: &RunReport, out: &mut Markup) {
     let mut chart = |title, unit, threshold: Option<f64>, value: fn(&NodeSample) -> Option<f64>| {
         let lines = report.diagnosis.nodes.iter().map(|node| {
             let points = node.samples.iter().filter_map(|sample| Some((sample.at_s.round(), value(sample)?)));
-            Series { name: node.address.to_string(), points: downsample(points.collect(), Samples::max) }
+            Series { name: node.name(), points: downsample(points.collect(), Samples::max) }
         });
         time_chart(report, title, unit, Scale::Linear, lines.collect(), threshold, out);
     };

@@ -16,11 +16,12 @@ pub fn page(comparison: &Comparison, first: &[RunReport], second: &[RunReport], 
     let results = |count: usize| if count == 1 { "1 result is".to_owned() } else { format!("{count} results are") };
     let title = match (worse, comparison.count(Change::Better)) {
         _ if exit_code == Some(judge::RED) => Conclusion::NoResult.title().to_owned(),
+        (0, _) if !comparison.newly_missed.is_empty() => Conclusion::ThresholdMissed.title().to_owned(),
         (0, 0) => "No significant difference".to_owned(),
         (0, better) => format!("{} better, none is worse", results(better)),
         (worse, better) => format!("{} worse, {better} better", results(worse)),
     };
-    let is_red = exit_code.map_or(worse > 0, |code| code != judge::GREEN);
+    let is_red = exit_code.map_or(worse + comparison.newly_missed.len() > 0, |code| code != judge::GREEN);
     out.open("header", if is_red { "red" } else { "" }).raw("<div>").element("h1", "", title).raw("</div></header><main>");
     comparison.write(&mut out);
     for (side, runs) in [("First", first), ("Second", second)] {

@@ -10,7 +10,7 @@ mod tiles;
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use markup::Markup;
+pub(super) use markup::Markup;
 
 use super::conclusion::Conclusion;
 use super::screen::grouped;

@@ -27,7 +27,7 @@ fn report() -> RunReport {
         faults: vec![Fault { name: "kill".into(), at_s: 3.0, until_s: Some(4.0), detail: String::new() }],
         actions: tally.actions(10.0),
         timeline: (0..10).map(moment).collect(),
-        thresholds: vec![Threshold { name: "deliver.intended.p99_ms".into(), bound: 5.0, found: Some(13.8), met: Some(false) }],
+        thresholds: vec![Threshold { name: "deliver.intended.p99_ms".into(), found: Some(13.8), met: Some(false), ..Threshold::default() }],
         ..RunReport::default()
     }
 }

@@ -1,7 +1,7 @@
 //! Pure. The tiles at the top of the HTML report: the subcommand's headline results and the main latencies and rates.
 
 use super::markup::Markup;
-use crate::report::screen::{grouped, ms};
+use crate::report::screen::{counted, grouped, ms};
 use crate::report::table::number;
 use crate::report::{HeadlineMetric, RunReport};
 
@@ -36,8 +36,14 @@ pub fn write(report: &RunReport, out: &mut Markup) {
     if integrity.unknown > 0 {
         tile(out, "tile missed", "Unanswered requests", &grouped(integrity.unknown), "", "in the whole run");
     }
-    if let Some((node, per_delivery)) = report.server.nodes.iter().find_map(|node| Some((node, node.cpu_us_per_delivery?))) {
-        let detail = format!("peak memory {} MiB", node.memory_bytes_max >> 20);
+    if report.disconnects() > 0 {
+        tile(out, "tile missed", "Unplanned disconnects", &grouped(report.disconnects()), "", "in the whole run");
+    }
+    let usage = report.usage();
+    if let Some(per_delivery) = usage.cpu_us_per_delivery() {
+        let nodes = counted(report.server.nodes.len(), "node");
+        let detail =
+            format!("{nodes}, {:.2} cores and {:.0} MiB on average", usage.cpu_s / usage.seconds, usage.memory_bytes / 1_048_576.0);
         tile(out, "tile", "Node CPU per delivery", &number(per_delivery), "µs", &detail);
     }
     out.close("div");

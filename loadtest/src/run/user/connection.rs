@@ -200,9 +200,16 @@ impl User {
     }
 
     /// Drops the connection without a close frame and reconnects after `duration`.
-    pub fn cut(&self, duration: Duration) {
-        self.connection.borrow_mut().offline_until = Some(Instant::now() + duration);
+    pub fn cut(&self, duration: Duration, shared: &Shared) {
+        self.core.borrow_mut().go_away(shared.clock.now_us(), duration.as_micros() as u64);
+        let offline_until = &mut self.connection.borrow_mut().offline_until;
+        *offline_until = (*offline_until).max(Some(Instant::now() + duration));
         self.wake();
+    }
+
+    /// After a failed attempt to return, the scenario is no longer the reason why the user is offline.
+    pub(super) fn end_absence(&self) {
+        self.core.borrow_mut().is_away = false;
     }
 
     pub fn checkpoint(&self, shared: &Shared) {
@@ -225,6 +232,8 @@ impl User {
         let mut open = Box::pin(self.open(intended_us, shared)).await?;
         let reason = poll_fn(|context| self.poll_connection(&mut open, shared, context)).await;
         let was_ready = self.core().is_ready();
+        // A `ready` may have arrived just after the cut.
+        self.core.borrow_mut().is_away |= self.is_cut();
         if open.permit.is_none() {
             shared.connections.update(|count| count - 1);
             if matches!(reason, DisconnectReason::Lost(_)) && !self.is_cut() && shared.victim == Some(self.target.get().node) {

@@ -56,6 +56,10 @@ pub struct Core {
     pub(super) attention_us: Range<u64>,
     /// The longest delay before a reconnect or a retry, unless the node asks for more.
     pub backoff_max: Duration,
+    /// Set from a disconnect that the scenario planned until the first connection attempt after it has ended.
+    pub(super) is_away: bool,
+    /// The end of the latest planned offline period, on the run clock.
+    away_until_us: u64,
 }
 
 /// When an action was scheduled and when it was performed.
@@ -154,6 +158,8 @@ impl Core {
             sdk: None,
             attention_us: 0..0,
             backoff_max: BACKOFF_MAX,
+            is_away: false,
+            away_until_us: 0,
         }
     }
 
@@ -205,6 +211,23 @@ impl Core {
         fx.send.push(handshake::hello(token, self.device, resume));
     }
 
+    /// Starts an offline period that the scenario planned. It is not the server's doing, so it adds to no latency and no error count.
+    pub(super) fn go_away(&mut self, now_us: u64, duration_us: u64) {
+        let from_us = self.away_until_us.max(now_us);
+        self.is_away = true;
+        self.away_until_us = from_us.max(now_us + duration_us);
+        let paused_us = self.away_until_us - from_us;
+        for request in self.pending.values_mut() {
+            request.timing.intended_us += paused_us;
+            request.timing.actual_us += paused_us;
+        }
+    }
+
+    /// An action that was due during a planned offline period is timed from its end.
+    fn after_absence(&self, timing: Timing) -> Timing {
+        Timing { intended_us: timing.intended_us.max(self.away_until_us), actual_us: timing.actual_us.max(self.away_until_us) }
+    }
+
     /// Performs a scheduled action.
     pub fn perform(&mut self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
         let Ok(room_index) = self.rooms.binary_search_by_key(&room, |room| room.number) else { return };
@@ -215,11 +238,15 @@ impl Core {
         if self.is_held_by_sdk(kind, room_index, timing.actual_us, accounting, fx) {
             return;
         }
+        let is_ordered = matches!(kind, ActionKind::Post | ActionKind::Edit | ActionKind::React);
+        if self.is_away && !is_ordered {
+            return;
+        }
         accounting.tally.record_start(kind);
         match kind {
-            ActionKind::Post | ActionKind::Edit | ActionKind::React => self.submit(kind, room_index, bytes, timing, accounting, fx),
+            _ if is_ordered => self.submit(kind, room_index, bytes, timing, accounting, fx),
             // Reads, typing and pages are not sent without a usable connection.
-            _ if !self.can_send() || self.queries.len() >= IN_FLIGHT_MAX => accounting.tally.of_mut(kind).deferred += 1,
+            _ if !self.can_send() || self.queries.len() >= IN_FLIGHT_MAX => accounting.tally.of_mut(kind).count_disconnected(),
             ActionKind::Typing => {
                 fx.send.push(ClientEvent::Typing(client::Typing { room: self.rooms[room_index].id, on: true }));
                 accounting.tally.record_done(kind, timing.actual_us - timing.intended_us, 0);
@@ -264,13 +291,14 @@ impl Core {
         for (room, due_us, has_text) in sdk.take_drafts(now_us) {
             // `ActionKind` is released, so drafts have no row of their own.
             accounting.tally.record_start(ActionKind::Typing);
-            let id = self.register_query(Query::Action(ActionKind::Typing, Timing { intended_us: due_us, actual_us: now_us }));
+            let id = self
+                .register_query(Query::Action(ActionKind::Typing, self.after_absence(Timing { intended_us: due_us, actual_us: now_us })));
             let text = if has_text { format!("The beginning of a message, in its version {id}") } else { String::new() };
             fx.send.push(ClientEvent::Draft(client::Draft { id, room: self.rooms[room].id, text }));
         }
         for ReadMarker { room, seq, ordinal, due_us } in reads {
             accounting.tally.record_start(ActionKind::Read);
-            self.read(room, seq, ordinal, Timing { intended_us: due_us, actual_us: now_us }, fx);
+            self.read(room, seq, ordinal, self.after_absence(Timing { intended_us: due_us, actual_us: now_us }), fx);
         }
         for (room, seq) in receipts {
             fx.send.push(ClientEvent::Delivered(client::Delivered { room: self.rooms[room].id, seq }));
@@ -290,6 +318,8 @@ impl Core {
 
     /// Submits an ordered request. An edit or reaction without a target message becomes a post.
     fn submit(&mut self, kind: ActionKind, room_index: usize, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
+        let now_us = timing.actual_us;
+        let timing = self.after_absence(timing);
         let room = &mut self.rooms[room_index];
         if self.pending.len() >= IN_FLIGHT_MAX {
             let description = format!("user {} has {IN_FLIGHT_MAX} requests in flight, so this one was not sent", self.number);
@@ -314,12 +344,12 @@ impl Core {
             (ActionKind::React, Some(target)) => RoomCommand::React { target, emoji: "👍".to_owned(), on: true },
             _ => RoomCommand::Post { text: text(), reply: None, origin: None },
         };
-        let cmid = self.cmid(timing.actual_us);
+        let cmid = self.cmid(now_us);
         self.outbox.push(self.rooms[room_index].id, cmid, command);
         self.pending.insert(cmid, PendingRequest { kind, room: room_index, message_number: number, refusals: 0, timing });
         accounting.in_flight += 1;
         accounting.counts.submitted += 1;
-        self.pump(timing.actual_us, fx);
+        self.pump(now_us, fx);
     }
 
     /// Builds a UUIDv7 from the run clock. The user number and a counter make it unique.
@@ -356,7 +386,7 @@ impl Core {
     }
 
     fn can_send(&self) -> bool {
-        self.ready && self.requested_delay.is_none()
+        self.ready && self.requested_delay.is_none() && !self.is_away
     }
 
     /// Sends the requests, page fetches and attention reports that are due, including retries.
@@ -391,11 +421,12 @@ impl Core {
         }
         self.report_skipped(accounting);
         self.rooms.iter_mut().for_each(|room| room.cursor.on_disconnect());
-        // Queries are not resent after a disconnect; they count as deferred.
+        // Queries are not resent after a disconnect; they count as deferred, unless it was planned.
         for (_, query) in self.queries.drain() {
             match query {
-                Query::Action(kind, _) => accounting.tally.of_mut(kind).deferred += 1,
-                Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).deferred += 1,
+                _ if self.is_away => {}
+                Query::Action(kind, _) => accounting.tally.of_mut(kind).count_disconnected(),
+                Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).count_disconnected(),
                 Query::Fill { .. } | Query::Attention => {}
             }
         }

@@ -441,3 +441,39 @@ fn attention_is_reported_once_a_minute_during_its_period() {
     assert_eq!(reported_at, [2_000_000, 62_000_000]);
     assert!(!fixture.core.awaits_response());
 }
+
+#[test]
+fn a_planned_absence_is_neither_latency_nor_an_error() {
+    let mut fixture = Fixture::new();
+    fixture.perform(ActionKind::Post);
+    fixture.perform(ActionKind::Page);
+    fixture.core.go_away(fixture.now_us, 4_000_000);
+    fixture.disconnect();
+    fixture.now_us += 1_000_000;
+    fixture.perform(ActionKind::Post);
+    fixture.perform(ActionKind::Page);
+    fixture.now_us += 3_000_900;
+    let (_, sent) = fixture.connect();
+    for request in &sent {
+        let seq = fixture.commit(request).seq;
+        fixture.receive(ok(request, seq));
+    }
+    let tally = &fixture.accounting.tally;
+    assert_eq!((tally.of(ActionKind::Post).done, tally.of(ActionKind::Post).from_intended.max()), (2, 900));
+    assert_eq!(tally.of(ActionKind::Page).deferred, 0);
+    let EventBody::Message(message) = &fixture.log[2].body else { panic!("no message") };
+    assert_eq!(Marker::parse(&message.text).unwrap().intended_us, 5_000_000);
+}
+
+#[test]
+fn a_page_fails_permanently_only_with_a_permanent_error() {
+    let mut fixture = Fixture::new();
+    for code in [ErrorCode::Unavailable, ErrorCode::Forbidden] {
+        let ClientEvent::History(page) = &fixture.perform(ActionKind::Page)[0] else { panic!("no page") };
+        fixture.receive(ServerEvent::Error(ErrorEvent::new(page.id, code)));
+    }
+    fixture.disconnect();
+    fixture.perform(ActionKind::Page);
+    let stats = fixture.accounting.tally.of(ActionKind::Page);
+    assert_eq!((stats.refused, stats.deferred, stats.disconnected), (1, 2, 1));
+}

@@ -34,6 +34,7 @@ impl User {
             if let Some(until) = offline_until {
                 sleep_until(until).await;
                 backoff.back_online(shared.clock.now_us());
+                continue;
             }
             if self.has_ended() {
                 return;
@@ -69,11 +70,13 @@ impl User {
             match outcome {
                 _ if self.has_ended() => return,
                 _ if self.is_absent() => continue,
+                _ if self.is_cut() => {}
                 AttemptOutcome::Failed { .. } => {
+                    self.end_absence();
                     let mut accounting = shared.accounting.borrow_mut();
                     accounting.tally.failed_connects += 1;
                     shared.disconnects.borrow_mut().failed_attempts += 1;
-                    accounting.tally.of_mut(ActionKind::Connect).deferred += 1;
+                    accounting.tally.of_mut(ActionKind::Connect).count_disconnected();
                 }
                 AttemptOutcome::Established { requested_delay: None } => shared.accounting.borrow_mut().tally.lost_connections += 1,
                 AttemptOutcome::Established { .. } => {}

@@ -79,6 +79,7 @@ impl Core {
 
     fn on_ready(&mut self, now_us: u64, ready: &Ready, accounting: &mut Accounting, fx: &mut Effects) {
         self.ready = true;
+        self.is_away = false;
         self.liveness = Liveness::new(ready.heartbeat_ms, ready.level < HEARTBEAT_LEVEL);
         self.liveness.on_input(now_us);
         self.shown = self.shown.filter(|_| ready.level >= SHOW_LEVEL);
@@ -291,6 +292,8 @@ impl Core {
 
     fn on_query_error(&mut self, now_us: u64, query: Query, refusal: &ErrorEvent, accounting: &mut Accounting) {
         match query {
+            Query::Action(kind, _) if refusal.code.is_temporary() => accounting.tally.of_mut(kind).deferred += 1,
+            Query::Page { .. } if refusal.code.is_temporary() => accounting.tally.of_mut(ActionKind::Page).deferred += 1,
             Query::Action(kind, _) => accounting.tally.of_mut(kind).refused += 1,
             Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).refused += 1,
             Query::Attention if refusal.code.is_temporary() => {}
