@@ -113,15 +113,16 @@ pub fn read(text: &[u8], all_phases: bool) -> Result<Measurements, String> {
         machine: report.node_machine(),
         nodes: nodes as u32,
         baseline_bytes,
-        intervals: samples.chunks(INTERVAL_S).map(|samples| interval(samples, nodes as f64, baseline_bytes)).collect(),
+        intervals: samples.chunks(INTERVAL_S).map(|samples| interval(samples, baseline_bytes)).collect(),
         stored: None,
     })
 }
 
-/// Returns one node's share, assuming an even load.
-fn interval(samples: &[&Sample], nodes: f64, baseline_bytes: f64) -> Interval {
+/// Returns one node's share, assuming that the running nodes share the load evenly.
+fn interval(samples: &[&Sample], baseline_bytes: f64) -> Interval {
     let seconds = samples.len() as f64;
-    let sum = |of: &dyn Fn(&Sample) -> f64| samples.iter().map(|sample| of(sample)).sum::<f64>() / nodes;
+    let running = |sample: &Sample| sample.nodes.iter().filter(|node| node.memory_bytes > 0).count().max(1) as f64;
+    let sum = |of: &dyn Fn(&Sample) -> f64| samples.iter().map(|sample| of(sample) / running(sample)).sum::<f64>();
     let count = |names: &[&str]| {
         sum(&|sample| names.iter().filter_map(|name| sample.actions.get(*name)).map(|action| action.count as f64).sum::<f64>())
     };
@@ -187,6 +188,21 @@ mod tests {
         };
         assert_eq!(measured.intervals[0], first);
         assert_eq!(read(&report(2), false).unwrap().intervals.iter().map(|it| it.seconds).sum::<f64>(), 6.0);
+    }
+
+    #[test]
+    fn work_is_counted_as_the_harness_counts_it_and_divided_among_the_running_nodes() {
+        let mut run: RunReport = serde_json::from_slice(&report(3)).unwrap();
+        let others = ["view", "viewer_post", "viewer_deliver", "viewer_replay", "resume", "viewer_resume", "typing"];
+        for second in &mut run.timeline {
+            second.actions.extend(others.map(|name| (name.to_owned(), report::SecondLatency { count: 2, ..Default::default() })));
+            second.nodes[0] = report::NodeMoment::default();
+        }
+        let intervals = read(&serde_json::to_vec(&run).unwrap(), false).unwrap().intervals;
+        let total = |of: fn(&Interval) -> f64| 2.0 * intervals.iter().map(of).sum::<f64>();
+        let usage = run.usage();
+        let counted = [total(|it| it.cpu_s), total(|it| it.messages), total(|it| it.deliveries), total(|it| it.initial_syncs)];
+        assert_eq!(counted, [usage.cpu_s, usage.messages as f64, usage.deliveries as f64, usage.connects as f64]);
     }
 
     #[test]
