@@ -43,10 +43,10 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubRequestsFail"
       - alert: HubbubAppendSlow
         expr: |-
-          histogram_quantile(0.99, sum by (installation, le) (rate(hubbub_actors_append_seconds_bucket[1m]))) > 1
+          histogram_quantile(0.99, sum by (installation, le) (rate(hubbub_actors_append_seconds_bucket[1m]) or irate(hubbub_actors_append_seconds_bucket[3m]) and hubbub_actors_append_seconds_bucket)) > 0.5
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "p99 journal append latency is above 1 s"
+          summary: "p99 journal append latency is above 0.5 s"
           runbook: docs/runbooks/HubbubAppendSlow.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubAppendSlow"
       - alert: HubbubStoreAway
@@ -170,7 +170,11 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubQueueNearBound"
       - alert: HubbubOverloaded
         expr: |-
-          (rate(hubbub_actors_overload_refusals_total[1m]) > 1 or avg_over_time(hubbub_actors_pressure[1m])) > 1
+          (
+            (rate(hubbub_actors_overload_refusals_total[1m]) or irate(hubbub_actors_overload_refusals_total[3m]) and hubbub_actors_overload_refusals_total) > 1
+            or avg_over_time(hubbub_actors_pressure[1m])
+            or hubbub_actors_pressure
+          ) > 1
         for: 2m
         labels: { service: hubbub, severity: page }
         annotations:
@@ -179,7 +183,10 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubOverloaded"
       - alert: HubbubNodeFull
         expr: |-
-          sum by (installation, instance, why) (rate(hubbub_edge_refused_total{why=~"full|hellos"}[1m])) > 0
+          sum by (installation, instance, why) (
+            rate(hubbub_edge_refused_total{why=~"full|hellos"}[1m])
+            or irate(hubbub_edge_refused_total{why=~"full|hellos"}[3m]) and hubbub_edge_refused_total{why=~"full|hellos"}
+          ) > 0
         for: 2m
         labels: { service: hubbub, severity: page }
         annotations:
@@ -196,7 +203,7 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubLogLinesDropped"
       - alert: HubbubTenantAtShare
         expr: |-
-          rate(hubbub_tenant_share_refusals_total[1m]) > 0
+          (rate(hubbub_tenant_share_refusals_total[1m]) or irate(hubbub_tenant_share_refusals_total[3m]) and hubbub_tenant_share_refusals_total) > 0
         for: 5m
         labels: { service: hubbub, severity: ticket }
         annotations:

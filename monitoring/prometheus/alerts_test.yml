@@ -46,16 +46,16 @@ tests:
   - name: "HubbubRequestsFail, page"
     interval: 1m
     input_series:
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"broken\", outcome=\"failed\"}","values":"0+50x60"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"broken\", outcome=\"ok\"}","values":"0+900x60"}
+      - {"series":"hubbub_edge_requests_total{installation=\"broken\", outcome=\"failed\"}","values":"0+50x60"}
+      - {"series":"hubbub_edge_requests_total{installation=\"broken\", outcome=\"ok\"}","values":"0+900x60"}
       - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_actors_request_seconds_count{outcome=\"failed\"}","values":"0+50x60"}
-      - {"series":"hubbub_actors_request_seconds_count{outcome=\"ok\"}","values":"0+900x60"}
+      - {"series":"hubbub_edge_requests_total{outcome=\"failed\"}","values":"0+50x60"}
+      - {"series":"hubbub_edge_requests_total{outcome=\"ok\"}","values":"0+900x60"}
       - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"healthy\", outcome=\"failed\"}","values":"0x150"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"healthy\", outcome=\"refused\"}","values":"0+900x150"}
+      - {"series":"hubbub_edge_requests_total{installation=\"healthy\", outcome=\"failed\"}","values":"0x150"}
+      - {"series":"hubbub_edge_requests_total{installation=\"healthy\", outcome=\"refused\"}","values":"0+900x150"}
       - {"series":"hubbub_http_request_seconds_count{installation=\"healthy\", outcome=\"failed\"}","values":"0x150"}
       - {"series":"hubbub_http_request_seconds_count{installation=\"healthy\", outcome=\"ok\"}","values":"0+100x150"}
       - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
@@ -68,20 +68,24 @@ tests:
   - name: "HubbubRequestsFail, ticket"
     interval: 1m
     input_series:
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"broken\", outcome=\"failed\"}","values":"0x150"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"broken\", outcome=\"ok\"}","values":"0+900x150"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"broken\", outcome=\"ok\"}","values":"0+5000x150"}
+      - {"series":"hubbub_edge_requests_total{installation=\"broken\", outcome=\"failed\"}","values":"0x150"}
+      - {"series":"hubbub_edge_requests_total{installation=\"broken\", outcome=\"ok\"}","values":"0+900x150"}
+      - {"series":"hubbub_http_request_seconds_count{installation=\"broken\", method=\"OPTIONS\", outcome=\"ok\"}","values":"0+5000x150"}
       - {"series":"hubbub_http_request_seconds_count{installation=\"broken\", outcome=\"failed\"}","values":"0+2x150"}
       - {"series":"hubbub_http_request_seconds_count{installation=\"broken\", outcome=\"ok\"}","values":"0+98x150"}
       - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_actors_request_seconds_count{outcome=\"failed\"}","values":"0x150"}
-      - {"series":"hubbub_actors_request_seconds_count{outcome=\"ok\"}","values":"0+900x150"}
+      - {"series":"hubbub_actors_request_seconds_count{outcome=\"ok\"}","values":"0+5000x150"}
+      - {"series":"hubbub_edge_requests_total{outcome=\"failed\"}","values":"0x150"}
+      - {"series":"hubbub_edge_requests_total{outcome=\"ok\"}","values":"0+900x150"}
+      - {"series":"hubbub_http_request_seconds_count{method=\"OPTIONS\", outcome=\"ok\"}","values":"0+5000x150"}
       - {"series":"hubbub_http_request_seconds_count{outcome=\"failed\"}","values":"0+2x150"}
       - {"series":"hubbub_http_request_seconds_count{outcome=\"ok\"}","values":"0+98x150"}
       - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"healthy\", outcome=\"failed\"}","values":"0x150"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"healthy\", outcome=\"refused\"}","values":"0+900x150"}
+      - {"series":"hubbub_edge_requests_total{installation=\"healthy\", outcome=\"failed\"}","values":"0x150"}
+      - {"series":"hubbub_edge_requests_total{installation=\"healthy\", outcome=\"refused\"}","values":"0+900x150"}
       - {"series":"hubbub_http_request_seconds_count{installation=\"healthy\", outcome=\"failed\"}","values":"0x150"}
       - {"series":"hubbub_http_request_seconds_count{installation=\"healthy\", outcome=\"ok\"}","values":"0+100x150"}
       - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
@@ -95,18 +99,18 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_actors_append_seconds_bucket{installation=\"broken\", le=\"+Inf\"}","values":"0+100x20"}
-      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"broken\", le=\"1\"}","values":"0+90x20"}
-      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"broken\", le=\"2.5\"}","values":"0+100x20"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"broken\", le=\"0.5\"}","values":"0+90x20"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"broken\", le=\"1\"}","values":"0+100x20"}
       - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_actors_append_seconds_bucket{le=\"+Inf\"}","values":"0+100x20"}
-      - {"series":"hubbub_actors_append_seconds_bucket{le=\"1\"}","values":"0+90x20"}
-      - {"series":"hubbub_actors_append_seconds_bucket{le=\"2.5\"}","values":"0+100x20"}
+      - {"series":"hubbub_actors_append_seconds_bucket{le=\"0.5\"}","values":"0+90x20"}
+      - {"series":"hubbub_actors_append_seconds_bucket{le=\"1\"}","values":"0+100x20"}
       - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_actors_append_seconds_bucket{installation=\"healthy\", le=\"+Inf\"}","values":"0+100x20"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"healthy\", le=\"0.5\"}","values":"0+100x20"}
       - {"series":"hubbub_actors_append_seconds_bucket{installation=\"healthy\", le=\"1\"}","values":"0+100x20"}
-      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"healthy\", le=\"2.5\"}","values":"0+100x20"}
       - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
@@ -361,7 +365,7 @@ tests:
       - {"series":"hubbub_actors_overload_refusals_total{instance=\"a\"}","values":"0+6000x20"}
       - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_actors_overload_refusals_total{installation=\"healthy\", instance=\"a\"}","values":"0x9 6000x20"}
+      - {"series":"hubbub_actors_overload_refusals_total{installation=\"healthy\", instance=\"a\"}","values":"0x6 6000x20"}
       - {"series":"hubbub_actors_pressure{installation=\"healthy\", instance=\"a\"}","values":"0.2x9 3 0.2x20"}
       - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
@@ -379,8 +383,9 @@ tests:
       - {"series":"hubbub_edge_refused_total{instance=\"a\", why=\"full\"}","values":"0+100x20"}
       - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
-      - {"series":"hubbub_edge_refused_total{installation=\"healthy\", instance=\"a\", why=\"hellos\"}","values":"0x9 100x20"}
+      - {"series":"hubbub_edge_refused_total{installation=\"healthy\", instance=\"a\", why=\"hellos\"}","values":"0x6 100x20"}
       - {"series":"hubbub_edge_refused_total{installation=\"healthy\", instance=\"a\", why=\"origin\"}","values":"0+100x20"}
+      - {"series":"hubbub_edge_refused_total{installation=\"healthy\", instance=\"b\", why=\"full\"}","values":"0x6 100 stale"}
       - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
@@ -726,7 +731,7 @@ tests:
       - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
       - {"series":"hubbub_build_info{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubJobsBehind\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubJobsBehind\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
+      - {"eval_time":"11m","exp_samples":[{"labels":"{alertname=\"HubbubJobsBehind\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubJobsBehind\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
       - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
   - name: "HubbubBackupFailed, ticket"
     interval: 1m

@@ -3,25 +3,30 @@
 rule_files: [../prometheus/rules.yml, ../prometheus/alerts.yml]
 evaluation_interval: 1m
 tests:
-  - name: "a firewall closes the peer port of one node"
+  - name: "one node's appends take 0.7 s, so its deliveries are late"
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x7 4200x2"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
-      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2 4x9"}
-      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x7 420000x2"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -29,13 +34,144 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"cluster\", alertname=\"HubbubAppendSlow\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:delivery:budget_left{installation=\"production\"}) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:availability:budget_left{installation=\"production\"}) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:delivery:budget_left{installation=\"staging\"}) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:availability:budget_left{installation=\"staging\"}) < bool 0.1)"}
+  - name: "a firewall closes the peer port of one node"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2 4x9"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -44,13 +180,16 @@ tests:
       - {"series":"hubbub_cluster_unfit{installation=\"production\", job=\"hubbub\", instance=\"c\", reason=\"links\"}","values":"0 1x9"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0 1x9"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1 0x9"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -58,13 +197,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -72,13 +214,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -86,6 +231,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -95,6 +241,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"unfit: links\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubNodeUnfit\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -104,6 +252,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -114,7 +264,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -122,13 +274,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x5 4x4"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -136,13 +291,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -151,13 +309,16 @@ tests:
       - {"series":"hubbub_cluster_unfit{installation=\"production\", job=\"hubbub\", instance=\"c\", reason=\"store\"}","values":"0x5 1x4"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x5 1x4"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x5 0x4"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -165,13 +326,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -179,13 +343,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -193,6 +360,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -202,6 +370,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"unfit: store\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubStoreAway\"}","value":1},{"labels":"{name=\"node 3\", alertname=\"HubbubNodeUnfit\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -211,6 +381,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -221,8 +393,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"failed\"}","values":"0x5 600+600x4"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -230,13 +403,17 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"failed\"}","values":"0x5 600+600x4"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -244,13 +421,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -258,13 +438,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x5 1x4"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x5 0x4"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -272,13 +455,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -286,13 +472,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -300,6 +489,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -309,6 +499,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"failing: store\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubStoreAway\"}","value":1},{"labels":"{name=\"cluster\", alertname=\"HubbubRequestsFail\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -318,6 +510,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -328,7 +522,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -336,13 +532,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x9 4"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -350,13 +549,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -364,13 +566,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -378,13 +583,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -392,13 +600,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -406,6 +617,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -415,6 +627,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"marked down\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -424,6 +638,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -434,7 +650,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -442,13 +660,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2 4x9"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -456,13 +677,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -470,13 +694,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0 1x9"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -484,13 +711,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -498,13 +728,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -512,6 +745,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -521,6 +755,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"failing: group\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubMemberMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -530,6 +766,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -540,7 +778,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -548,6 +788,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"mail\"}","values":"0x9 1"}
@@ -556,7 +797,9 @@ tests:
       - {"series":"process_start_time_seconds{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x1 100x2 280x2 460x2"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -564,6 +807,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"mail\"}","values":"0x9 1"}
@@ -571,7 +815,9 @@ tests:
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -579,6 +825,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"mail\"}","values":"0x9 1"}
@@ -586,7 +833,9 @@ tests:
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -594,13 +843,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -608,13 +860,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -622,6 +877,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -631,6 +887,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"restarts often\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", alertname=\"HubbubNodeRestarting\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -640,6 +898,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -650,7 +910,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -658,13 +920,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x9 1"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -672,13 +937,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -686,13 +954,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -700,13 +971,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -714,13 +988,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -728,6 +1005,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -737,6 +1015,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -746,6 +1026,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -757,7 +1039,9 @@ tests:
     input_series:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -765,13 +1049,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"4x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -779,6 +1066,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
@@ -786,7 +1074,9 @@ tests:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -794,13 +1084,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -808,13 +1101,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -822,6 +1118,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -831,6 +1128,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"unreachable\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubNodeAway\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -840,6 +1139,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -850,7 +1151,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -858,6 +1161,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"4x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"quorum\"}","values":"1x10"}
@@ -865,7 +1169,9 @@ tests:
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -873,6 +1179,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"4x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"quorum\"}","values":"1x10"}
@@ -881,7 +1188,9 @@ tests:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -889,13 +1198,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -903,13 +1215,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -917,6 +1232,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -926,6 +1242,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"missing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubMemberMissing\"}","value":1},{"labels":"{name=\"cluster\", alertname=\"HubbubQuorumAtRisk\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -935,6 +1253,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -945,7 +1265,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -953,6 +1275,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
@@ -961,7 +1284,9 @@ tests:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2 stale"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -969,13 +1294,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -983,13 +1311,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -997,6 +1328,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1006,6 +1338,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", state=\"missing\"}","value":1},{"labels":"{name=\"node 3\", state=\"missing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", alertname=\"HubbubMemberMissing\"}","value":1},{"labels":"{name=\"node 3\", alertname=\"HubbubMemberMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1015,6 +1349,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1025,7 +1361,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1033,13 +1371,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1047,13 +1388,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1061,13 +1405,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1075,13 +1422,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1089,13 +1439,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1103,6 +1456,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1112,6 +1466,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", state=\"starting or stopping\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", alertname=\"HubbubMemberMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1121,6 +1477,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1131,7 +1489,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1139,13 +1499,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1153,13 +1516,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1167,13 +1533,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1181,13 +1550,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1195,13 +1567,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1209,6 +1584,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1218,6 +1594,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"starting or stopping\"}","value":1},{"labels":"{name=\"node 2\", state=\"starting or stopping\"}","value":1},{"labels":"{name=\"node 3\", state=\"starting or stopping\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"cluster\", alertname=\"HubbubNoReadyNode\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1227,6 +1605,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1237,7 +1617,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1245,6 +1627,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
@@ -1252,7 +1635,9 @@ tests:
       - {"series":"process_start_time_seconds{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x1 100x2 280x2 460x2"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1260,13 +1645,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1274,13 +1662,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1288,13 +1679,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1302,13 +1696,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1316,6 +1713,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1325,6 +1723,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"restarts often\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", alertname=\"HubbubNodeRestarting\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1334,6 +1734,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1345,7 +1747,9 @@ tests:
     input_series:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"copy\"}","values":"0x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1353,13 +1757,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1367,13 +1774,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1381,13 +1791,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1395,13 +1808,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1409,13 +1825,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1423,6 +1842,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1432,6 +1852,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"copy\", state=\"unreachable\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"copy\", alertname=\"HubbubNodeAway\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1441,6 +1863,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1451,7 +1875,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1459,13 +1885,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1473,13 +1902,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1487,13 +1919,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x9 1"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1501,13 +1936,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1515,13 +1953,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1529,6 +1970,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1538,6 +1980,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"failing: group\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1547,6 +1991,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1557,7 +2003,9 @@ tests:
     interval: 1m
     input_series:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1565,13 +2013,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1579,13 +2030,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1 stale"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1593,13 +2047,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1607,13 +2064,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1621,13 +2081,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1635,6 +2098,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1644,6 +2108,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"no metrics\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubMetricsMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1653,6 +2119,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}
@@ -1669,7 +2137,9 @@ tests:
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2 stale"}
       - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
@@ -1677,13 +2147,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
@@ -1691,13 +2164,16 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
       - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
-      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"+Inf\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+600x10"}
+      - {"series":"hubbub_actors_append_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"1\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
@@ -1705,6 +2181,7 @@ tests:
       - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_requests_total{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
@@ -1714,6 +2191,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"production\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"production\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"unreachable\"}","value":1},{"labels":"{name=\"node 2\", state=\"unreachable\"}","value":1},{"labels":"{name=\"node 3\", state=\"unreachable\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"cluster\", alertname=\"HubbubNoNodes\"}","value":1},{"labels":"{name=\"node 1\", alertname=\"HubbubNodeAway\"}","value":1},{"labels":"{name=\"node 2\", alertname=\"HubbubNodeAway\"}","value":1},{"labels":"{name=\"node 3\", alertname=\"HubbubNodeAway\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"production\"})\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) < bool 0.99)"}
@@ -1723,6 +2202,8 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(hubbub:delivery_bad:ratio_rate5m{installation=\"staging\"}, 0)) >= bool 0.01)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((histogram_quantile(0.99, sum by (le) (rate(hubbub_actors_append_seconds_bucket{installation=\"staging\"}[5m]))) >= 0) >= bool 0.5)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining|warning.*\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name{installation=\"staging\"})\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.99)"}

@@ -109,14 +109,14 @@ groups:
       - record: hubbub:availability_all:rate5m
         expr: |-
           sum by (installation) (
-            label_replace(rate(hubbub_actors_request_seconds_count[5m]), "term", "1", "", "")
-            or label_replace(rate(hubbub_http_request_seconds_count[5m]), "term", "2", "", "")
+            label_replace(rate(hubbub_edge_requests_total[5m]), "term", "1", "", "")
+            or label_replace(rate(hubbub_http_request_seconds_count{method!="OPTIONS"}[5m]), "term", "2", "", "")
           )
       - record: hubbub:availability_bad:rate5m
         expr: |-
           sum by (installation) (
-            label_replace(rate(hubbub_actors_request_seconds_count{outcome="failed"}[5m]), "term", "1", "", "")
-            or label_replace(rate(hubbub_http_request_seconds_count{outcome="failed"}[5m]), "term", "2", "", "")
+            label_replace(rate(hubbub_edge_requests_total{outcome="failed"}[5m]), "term", "1", "", "")
+            or label_replace(rate(hubbub_http_request_seconds_count{method!="OPTIONS", outcome="failed"}[5m]), "term", "2", "", "")
           ) or 0 * hubbub:availability_all:rate5m
       - record: hubbub:availability_bad:ratio_rate5m
         expr: |-
