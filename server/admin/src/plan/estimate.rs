@@ -77,15 +77,15 @@ pub fn plan(request: PlanRequest, measured: &Measurements) -> Result<Estimate, P
     let retained = request.messages_per_day * request.retention_days * request.replicas;
     let is_enough = measured.stored.is_some_and(|stored| stored.messages >= STORED_MESSAGES_MIN);
     let store_bytes = measured.message_bytes(request.text_bytes).filter(|_| is_enough).map(|each| each.map(|bytes| bytes * retained));
-    let mut remarks = notes(load, &required, measured, &coverage);
+    let mut remarks = notes(load, &required, request.bounds.spare, measured, &coverage);
     remarks.extend(size_notes(load, &required, request.bounds, measured));
     Ok(Estimate { request, fan_out, required, store_bytes, measured: coverage, notes: remarks })
 }
 
 /// Lists what was not measured, with the command that measures it.
-fn notes(load: Load, needs: &Resources, measured: &Measurements, coverage: &Coverage) -> Vec<String> {
+fn notes(load: Load, needs: &Resources, spare: u32, measured: &Measurements, coverage: &Coverage) -> Vec<String> {
     let mut notes = Vec::new();
-    let per_node = load.per_node(needs.nodes.likely);
+    let per_node = load.per_node(needs.nodes.likely - f64::from(spare));
     if per_node.deliveries() > coverage.deliveries_max * EXTRAPOLATION_FACTOR {
         let most = number(coverage.deliveries_max);
         let planned = number(per_node.deliveries());
