@@ -71,7 +71,7 @@ pub(crate) fn abort_reason(limits: &[scenario::Threshold], phases: &[Phase], mea
         let is_due = limit.abort_after?.seconds() <= interval.duration_s() || (limit.phase.is_some() && interval.to_s < at_s);
         let threshold = evaluate(limit, interval);
         // A rare action may still get its first sample.
-        (is_due && threshold.met == Some(false) && threshold.found.is_some()).then_some(Threshold { aborted_s: Some(at_s), ..threshold })
+        (is_due && threshold.is_missed() && threshold.found.is_some()).then_some(Threshold { aborted_s: Some(at_s), ..threshold })
     })
 }
 
@@ -88,11 +88,11 @@ impl Threshold {
 
     /// The metric with its phase, if it has one.
     pub(crate) fn title(&self) -> String {
-        self.phase.as_ref().map_or_else(|| self.name.clone(), |phase| format!("{} in `{phase}`", self.name))
+        self.phase.as_ref().map_or_else(|| self.name.clone(), |phase| format!("{} in phase {phase}", self.name))
     }
 
     pub(crate) fn describe(&self) -> String {
-        let value = self.found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {value:.2}"));
+        let value = self.found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {}", (value * 100.0).round() / 100.0));
         let abort = self.aborted_s.map(|at_s| format!(", which stopped the run after {at_s:.0} s")).unwrap_or_default();
         format!("{} {value} (threshold {}){abort}", self.title(), self.bound)
     }

@@ -91,7 +91,7 @@ pub fn thresholds(report: &RunReport, out: &mut impl Page) {
         Some(true) => ("met", "word kept"),
         // Only a capacity search passes with such a threshold, which it measures over all steps.
         _ if Conclusion::of(report) == Conclusion::Passed => ("exceeded, which ends the search", "word"),
-        Some(false) if threshold.aborted_s.is_some() => ("MISSED, which stopped the run", "word missed"),
+        _ if threshold.aborted_s.is_some() => ("MISSED, which stopped the run", "word missed"),
         Some(false) => ("MISSED", "word missed"),
         None => ("MISSED, possibly because the harness lagged", "word open"),
     };

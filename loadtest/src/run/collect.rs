@@ -340,10 +340,11 @@ mod tests {
             let text = format!("{}\n[[threshold]]\n{threshold}", scenario().to_toml());
             let mut collector = Collector::new(&Scenario::read(&text).unwrap(), 1);
             (0..5).find_map(|number| {
-                let (moment, _) = collector.add_second(&second(number, 2_000), Vec::new)?;
+                let (moment, _) = collector.add_second(&second(number, 20_000), Vec::new)?;
                 collector.abort_reason(moment.at_s)?.aborted_s
             })
         };
+        // The harness lags as much as the posts take, but such a miss fails the run too.
         let slow = "of = 'post.intended.p50_ms'\nat_most = 1\n";
         assert_eq!(abort_at(slow), None);
         assert_eq!(abort_at(&format!("{slow}abort_after = '2s'")), Some(4.0));
