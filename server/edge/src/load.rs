@@ -14,6 +14,8 @@ use tokio::runtime::RuntimeMetrics;
 const RUNTIME_PER_WORKER_MAX: u64 = 4;
 /// The longest that output waits for more output to the same connection, unless `limits.tick_ms` is lower.
 const WRITE_DELAY_MAX_MS: u32 = 150;
+/// A shorter wait would gather nothing, and the poll's timeout is in milliseconds.
+pub(crate) const WRITE_DELAY_MIN_US: u64 = 2_000;
 
 #[derive(Clone)]
 pub(crate) enum LoadSource {
@@ -82,8 +84,16 @@ impl Load {
         self.read_window_max_us >> self.read_window_max_us.div_ceil(wanted_us).next_power_of_two().ilog2()
     }
 
-    pub fn write_delay_us(&self) -> u64 {
-        self.batching.scale(self.write_delay_max_us)
+    /// A worker that `is_behind` holds its output at once, because the rule takes most of a second to follow a sudden load. Held output
+    /// gathers more frames for as long as the worker has no time to write it.
+    pub fn write_delay_us(&self, is_behind: bool) -> u64 {
+        let delay_min_us = if is_behind { WRITE_DELAY_MIN_US.min(self.write_delay_max_us) } else { 0 };
+        self.batching.scale(self.write_delay_max_us).max(delay_min_us)
+    }
+
+    /// How late a write is that has been held for this long. A node refuses posts only once batching has no more to give.
+    pub fn lateness(&self, held_us: u64) -> Duration {
+        Duration::from_micros(held_us.saturating_sub(self.write_delay_max_us))
     }
 }
 
@@ -97,7 +107,7 @@ mod tests {
             load.record(Duration::from_micros(busy_percent));
             load.update(step * 100);
         }
-        (load.read_window_us(), load.write_delay_us())
+        (load.read_window_us(), load.write_delay_us(false))
     }
 
     #[test]
@@ -107,5 +117,15 @@ mod tests {
         assert_eq!(under_load(&limits, 100), (8_000, 150_000));
         assert_eq!(under_load(&Limits { read_window_us: 0, tick_ms: 40, ..limits.clone() }, 100), (0, 40_000));
         assert_eq!(under_load(&Limits { tick_ms: 0, ..limits }, 100), (8_000, 0));
+    }
+
+    #[test]
+    fn a_sudden_backlog_is_batched_before_it_counts_as_late() {
+        let load = Load::new(&Limits::default(), LoadSource::Measured(None));
+        assert_eq!([false, true].map(|is_behind| load.write_delay_us(is_behind)), [0, WRITE_DELAY_MIN_US]);
+        assert_eq!([140_000, 180_000].map(|held_us| load.lateness(held_us).as_millis()), [0, 30]);
+
+        let unbatched = Load::new(&Limits { tick_ms: 0, ..Limits::default() }, LoadSource::Measured(None));
+        assert_eq!(unbatched.write_delay_us(true), 0);
     }
 }

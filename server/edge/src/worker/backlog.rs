@@ -15,16 +15,26 @@ pub(super) struct Backlog {
     pub work: usize,
 }
 
+impl Backlog {
+    pub fn is_behind(&self) -> bool {
+        self.work >= WORK_MIN
+    }
+}
+
 impl IoWorker {
+    pub(super) fn has_commands(&self) -> bool {
+        !self.work_queue.is_empty() || !self.commands.is_empty()
+    }
+
     pub(super) fn report_backlog(&mut self) {
-        let overdue = self.held_overdue();
-        if self.work_queue.is_empty() && self.commands.is_empty() {
+        if !self.has_commands() {
             self.backlog.since = None;
-            if overdue.is_none() {
+            if !self.has_due_write() {
                 self.backlog.work = 0;
             }
         }
-        let delay = self.backlog.since.map_or(Duration::ZERO, |since| since.elapsed()) + overdue.unwrap_or_default();
-        self.commands.set_delay(if self.backlog.work >= WORK_MIN { delay } else { Duration::ZERO });
+        let queued = self.backlog.since.map_or(Duration::ZERO, |since| since.elapsed());
+        let held_us = self.held.oldest_us().map_or(0, |since_us| self.now_us - since_us);
+        self.commands.set_delay(if self.backlog.is_behind() { queued + self.load.lateness(held_us) } else { Duration::ZERO });
     }
 }

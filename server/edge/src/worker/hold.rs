@@ -7,11 +7,12 @@ use super::IoWorker;
 use super::batch::{FrameBatch, Kind};
 use super::deliver::{is_tls_flushed, is_transient, transmit};
 use crate::deliveries::Deliveries;
+use crate::load::WRITE_DELAY_MIN_US;
 use crate::outbox::{Chunk, Class};
 use crate::slab::Phase;
 
-/// A shorter wait would gather nothing, and the poll's timeout is in milliseconds.
-const DELAY_MIN_US: u64 = 2_000;
+/// Holding a delivery takes about this many times less than writing it.
+const HOLDS_PER_WRITE: usize = 8;
 /// The worker sleeps for at least this fraction of the delay, so that each wake-up has many writes to make.
 const WAKEUPS_PER_DELAY: u64 = 16;
 /// The time that an event took to reach the worker shortens its wait by at most this much. The rest keeps writes batched on a late node,
@@ -23,7 +24,7 @@ const OUTBOX_SHARE: usize = 4;
 impl IoWorker {
     /// Adds the batches to the connection's held output, unless they must be written now. The connection must have no outbox.
     pub(super) fn try_hold<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone) -> bool {
-        if self.write_delay_us < DELAY_MIN_US {
+        if self.write_delay_us < WRITE_DELAY_MIN_US {
             return false;
         }
         let entry = self.slab.at(index);
@@ -56,12 +57,13 @@ impl IoWorker {
     /// Records new events of the room with this number, and returns whether they are exempt from the delay.
     pub(super) fn is_quiet(&mut self, number: u32, events: usize) -> bool {
         let room = self.rooms.at(number);
-        self.write_delay_us >= DELAY_MIN_US
+        self.write_delay_us >= WRITE_DELAY_MIN_US
             && self.quiet_rooms.admit(&mut room.event_rate, events as u64, room.members.len() as u64, self.now_us)
     }
 
-    /// Makes up to `budget` of the writes that are due.
-    pub(super) fn write_due(&mut self, budget: usize) {
+    /// Makes a slice of the writes that are due. Waiting commands get as much time as the writes, because their output may share those.
+    pub(super) fn write_due(&mut self) {
+        let budget = if self.has_commands() { self.slice().div_ceil(HOLDS_PER_WRITE) } else { self.slice() };
         let since_us = self.now_us.saturating_sub(self.write_delay_us);
         for _ in 0..budget {
             let Some((index, bytes, deliveries)) = self.held.pop(since_us) else { break };
@@ -98,17 +100,14 @@ impl IoWorker {
         }
     }
 
-    /// How long the oldest held write is overdue.
-    pub(super) fn held_overdue(&self) -> Option<Duration> {
-        let due_us = self.held.oldest_us()? + self.write_delay_us;
-        self.now_us.checked_sub(due_us).map(Duration::from_micros)
+    pub(super) fn has_due_write(&self) -> bool {
+        self.held.oldest_us().is_some_and(|since_us| since_us + self.write_delay_us <= self.now_us)
     }
 
     /// How long the worker may sleep before it makes the next held writes.
     pub(super) fn held_timeout(&self, now_us: u64) -> Option<Duration> {
         let due_us = self.held.oldest_us()? + self.write_delay_us;
         let wait_us = due_us.saturating_sub(now_us);
-        let is_due = self.held_overdue().is_some();
-        Some(Duration::from_micros(if is_due { 0 } else { wait_us.max(self.write_delay_us / WAKEUPS_PER_DELAY) }))
+        Some(Duration::from_micros(if self.has_due_write() { 0 } else { wait_us.max(self.write_delay_us / WAKEUPS_PER_DELAY) }))
     }
 }

@@ -252,7 +252,7 @@ impl IoWorker {
         self.now_ms = self.now_us / 1_000;
         self.wall_ms = actors::now_ms();
         self.load.update(self.now_us);
-        self.write_delay_us = self.load.write_delay_us();
+        self.write_delay_us = self.load.write_delay_us(self.backlog.is_behind());
         self.now = Tick::from_ms(self.now_ms);
         for event in events.iter().filter(|event| event.token() != WAKE) {
             let index = event.token().0 as u32;
@@ -285,7 +285,7 @@ impl IoWorker {
         self.drain_due();
         self.move_idle_clients();
         self.flush_writes();
-        self.write_due(self.slice());
+        self.write_due();
         self.report_backlog();
         self.record_delivery_latency();
         self.reap();
