@@ -20,6 +20,8 @@ const HOLD_MS: u64 = 1_000;
 const COMMIT_COST: u64 = 8;
 /// With less recent demand than this, the pressure has another cause, and refusals would not lower it.
 const DEMAND_MIN: u64 = 2_048;
+/// Demands are compared as if each had this many more requests, so that a few that arrive together by chance do not make a room busy.
+const CHANCE_REQUESTS: u64 = 16;
 const HALF_LIFE_MS: u64 = 500;
 const THRESHOLD_MIN: f32 = 0.5;
 const THRESHOLD_MAX: f32 = 2.0;
@@ -106,9 +108,10 @@ impl Demand {
     fn add(&mut self, key: RoomId, cost: u64) -> f32 {
         let own = *self.costs.entry(key).and_modify(|own| *own += cost).or_insert(cost);
         self.total += cost;
+        let chance = (CHANCE_REQUESTS * cost) as f32;
         match self.costs.len() - 1 {
             0 => 1.0,
-            others => (self.total - own) as f32 / others as f32 / own as f32,
+            others => ((self.total - own) as f32 / others as f32 + chance) / (own as f32 + chance),
         }
     }
 
@@ -193,6 +196,12 @@ mod tests {
     fn only_the_busy_room_is_refused() {
         let refused = offer(&mut Overload::default(), 0.7, 0..2_000, |n| request(if n % 10 == 0 { n % 70 + 1 } else { 0 }, 1));
         assert!(refused.len() > 15_000 && refused.iter().all(|(_, refused)| refused.room == request(0, 1).room));
+    }
+
+    #[test]
+    fn a_room_with_a_few_requests_more_than_the_others_is_not_busy() {
+        let make = |n: u64| request(if n % 2_000 < 3 { 0 } else { n % 8_000 }, 1);
+        assert!(offer(&mut Overload::default(), 0.5, 0..500, make).is_empty());
     }
 
     #[test]
