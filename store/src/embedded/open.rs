@@ -168,9 +168,9 @@ fn create_atomically(folder: &Path, open_at: impl Fn(&Path) -> fjall::Result<Tab
     Ok(File::open(folder)?.sync_all()?)
 }
 
-/// Limits this thread and those it spawns to about a third of a normal CPU share. No request waits for them until they are far behind.
+/// Limits this thread and those it spawns to about a tenth of a normal CPU share. No request waits for them until they are far behind.
 pub(crate) fn lower_priority() {
-    const NICE: i32 = 5;
+    const NICE: i32 = 10;
     // On other systems, the call would lower the priority of the whole process.
     if cfg!(target_os = "linux")
         && let Err(error) = rustix::process::nice(NICE)
