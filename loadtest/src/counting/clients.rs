@@ -146,7 +146,7 @@ impl Clients {
         Ok(())
     }
 
-    fn author(&self, room: usize) -> Result<usize> {
+    pub(crate) fn author(&self, room: usize) -> Result<usize> {
         self.ledger.rooms[room].author.with_context(|| format!("room {room} has no member"))
     }
 

@@ -50,6 +50,11 @@ impl Outbox {
         self.posts.is_empty()
     }
 
+    /// The number of posts without an outcome, whether sent or not.
+    pub(crate) fn pending(&self) -> usize {
+        self.posts.len()
+    }
+
     pub(crate) fn is_paused(&self) -> bool {
         self.paused_until_us.is_some()
     }

@@ -14,14 +14,14 @@ use crate::report::table::number;
 const LIMITS: [(Workload, &[(Count, f64)]); 8] = {
     use Count::*;
     [
-        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 120.0), (SystemCalls, 6.5), (ContextSwitches, 1.8)]),
-        (Workload::Single, &[(SystemCalls, 30.0), (ContextSwitches, 15.0)]),
-        (Workload::Saturated, &[(SystemCalls, 4.0), (ContextSwitches, 1.0), (Syncs, 0.1), (Writes, 2.0)]),
-        (Workload::SmallRooms, &[(Instructions, 215_000.0), (Allocations, 92.0), (SystemCalls, 14.5), (ContextSwitches, 1.8)]),
-        (Workload::Connect, &[(Instructions, 415_000.0), (Allocations, 180.0), (SystemCalls, 29.0), (ContextSwitches, 11.0)]),
-        (Workload::Cluster, &[(SystemCalls, 80.0), (ContextSwitches, 40.0), (PeerMessages, 3.0)]),
+        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 92.0), (SystemCalls, 6.5), (ContextSwitches, 1.8), (Syncs, 0.2)]),
+        (Workload::Single, &[(SystemCalls, 18.0), (ContextSwitches, 10.0), (Syncs, 1.1)]),
+        (Workload::Saturated, &[(SystemCalls, 4.0), (ContextSwitches, 0.6), (Syncs, 0.1), (Writes, 2.0)]),
+        (Workload::SmallRooms, &[(Instructions, 215_000.0), (Allocations, 85.0), (SystemCalls, 14.5), (ContextSwitches, 1.8)]),
+        (Workload::Connect, &[(Instructions, 415_000.0), (Allocations, 180.0), (SystemCalls, 29.0), (ContextSwitches, 9.0)]),
+        (Workload::Cluster, &[(SystemCalls, 55.0), (ContextSwitches, 26.0), (PeerMessages, 2.5)]),
         (Workload::Signals, &[(PeerMessages, 7.0), (StoreCalls, 2.0), (SessionLoads, 0.02)]),
-        (Workload::Reconnect, &[(PeerMessages, 12.0)]),
+        (Workload::Reconnect, &[(PeerMessages, 4.0)]),
     ]
 };
 const IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX: f64 = 20.0;

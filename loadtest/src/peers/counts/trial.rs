@@ -14,7 +14,7 @@ use super::super::usage::Snapshot;
 use super::super::{Layout, Server, Setup, Testbed, Workload as Shape, hubbub, require_files, schedule, server_cpus};
 use super::meter::Meter;
 use super::{Count, Idle, Options, Report, Workload, run_tool};
-use crate::counting::{Arrival, Clients, Counts, STALL_TIMEOUT, now_us};
+use crate::counting::{Arrival, Clients, Counts, Policy, STALL_TIMEOUT, now_us};
 use crate::process::{self, Process};
 
 /// The posts that a lightly loaded node is made to read together.
@@ -22,9 +22,9 @@ const BURST_POSTS: usize = 8;
 const BURST_INTERVAL: Duration = Duration::from_millis(40);
 /// A node is idle again long before the next post of the `single` workload.
 const SINGLE_INTERVAL: Duration = Duration::from_millis(10);
-/// The `saturated` workload keeps this many posts in flight in each of this many rooms, which is too few for the node to refuse any.
-const SATURATED_IN_FLIGHT: usize = 4;
-const SATURATED_ROOMS: usize = 200;
+/// The `saturated` workload keeps this many posts pending in each of this many rooms. A node delays its reads only for 48 or more senders.
+const SATURATED_PENDING: usize = 8;
+const SATURATED_ROOMS: usize = 64;
 /// A node scans its slots for the feed's consumers within this time of starting.
 const STARTUP: Duration = Duration::from_secs(3);
 /// The index commits this long after a load is due to end.
@@ -189,7 +189,7 @@ impl Trial<'_> {
     /// Runs `send`, waits for the work that its posts defer, and returns their number.
     fn post(&self, testbed: &mut Testbed, send: impl FnOnce(&mut Testbed) -> Result<Counts, Error>) -> Result<usize, Error> {
         let mut commit_due = Instant::now() + self.commit_after();
-        let posts = send(testbed)?.offered;
+        let posts = send(testbed)?.accepted;
         if Instant::now() > commit_due {
             eprintln!("the node fell behind the load, so its counts may include a second index commit");
             commit_due = Instant::now() + self.commit_after();
@@ -240,16 +240,20 @@ fn post_in_bursts(clients: &mut Clients, load: &[Arrival], size: usize, interval
     clients.finish()
 }
 
-/// Sends each post in a write of its own, as independent clients do, so that only the node can make posts share a system call.
+/// Sends each post in a write of its own, as independent clients do, so that only the node can make posts share a system call. A slow build
+/// or a busy machine refuses some posts, which are retried. The clients keep that policy, so this must be a node's last workload.
 fn saturate(clients: &mut Clients, duration: Duration) -> Result<Counts, Error> {
+    clients.ledger.policy = Policy::Recover;
     let started = Instant::now();
     while started.elapsed() < duration {
+        let mut timeout = Duration::from_millis(1);
         for room in 0..SATURATED_ROOMS {
-            if clients.ledger.rooms[room].in_flight() < SATURATED_IN_FLIGHT {
+            if clients.ledger.members[clients.author(room)?].outbox.pending() < SATURATED_PENDING {
                 clients.post(room, 1, now_us())?;
+                timeout = Duration::ZERO;
             }
         }
-        clients.step(Duration::from_millis(1))?;
+        clients.step(timeout)?;
     }
     clients.finish()
 }
