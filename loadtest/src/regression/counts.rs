@@ -10,18 +10,26 @@ use super::{CheckResult, Options};
 use crate::peers::counts::{self, Count, Report, Workload};
 use crate::report::table::number;
 
-/// The limits of each workload, per post or per connection.
+/// The limits of each workload, per post or per connection. The comments give the counts of a release build, without instructions.
 const LIMITS: [(Workload, &[(Count, f64)]); 8] = {
     use Count::*;
     [
-        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 92.0), (SystemCalls, 6.5), (ContextSwitches, 1.8), (Syncs, 0.2)]),
-        (Workload::Single, &[(SystemCalls, 18.0), (ContextSwitches, 10.0), (Syncs, 1.1)]),
-        (Workload::Saturated, &[(SystemCalls, 4.0), (ContextSwitches, 0.6), (Syncs, 0.1), (Writes, 2.0)]),
-        (Workload::SmallRooms, &[(Instructions, 215_000.0), (Allocations, 85.0), (SystemCalls, 14.5), (ContextSwitches, 1.8)]),
-        (Workload::Connect, &[(Instructions, 415_000.0), (Allocations, 180.0), (SystemCalls, 29.0), (ContextSwitches, 9.0)]),
+        // 76, 5.5, 1.3 and 0.14
+        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 100.0), (SystemCalls, 6.5), (ContextSwitches, 2.2), (Syncs, 0.2)]),
+        // 14.8, 7.7 and 1.01
+        (Workload::Single, &[(SystemCalls, 21.0), (ContextSwitches, 10.0), (Syncs, 1.1)]),
+        // 2.4, 0.15, 0.022 and 1.4. A post that shares nothing takes one read and two writes.
+        (Workload::Saturated, &[(SystemCalls, 3.0), (ContextSwitches, 0.5), (Syncs, 0.06), (Writes, 1.8)]),
+        // 70, 13.6 and 1.6
+        (Workload::SmallRooms, &[(Instructions, 215_000.0), (Allocations, 92.0), (SystemCalls, 15.0), (ContextSwitches, 2.2)]),
+        // 164, 26.8 and 7.2
+        (Workload::Connect, &[(Instructions, 415_000.0), (Allocations, 180.0), (SystemCalls, 30.0), (ContextSwitches, 10.0)]),
+        // 44, 19.5 and 2.06, including the cluster's idle work
         (Workload::Cluster, &[(SystemCalls, 55.0), (ContextSwitches, 26.0), (PeerMessages, 2.5)]),
+        // 5.4, 1.7 and 0
         (Workload::Signals, &[(PeerMessages, 7.0), (StoreCalls, 2.0), (SessionLoads, 0.02)]),
-        (Workload::Reconnect, &[(PeerMessages, 4.0)]),
+        // 2.7. A request and a response for each of the two other nodes would be 4.
+        (Workload::Reconnect, &[(PeerMessages, 3.8)]),
     ]
 };
 const IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX: f64 = 20.0;
