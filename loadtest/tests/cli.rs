@@ -103,7 +103,7 @@ fn scenario_errors_name_the_file_line_and_key() {
 fn unreachable_node_error_suggests_a_fix() {
     let (code, stderr) = code_and_stderr(&["quick", "--node", "127.0.0.1:1"]);
     assert_eq!(code, Some(1));
-    assert!(stderr.contains("cannot connect to 127.0.0.1:1; start a node with `cargo xtask up`"), "{stderr}");
+    assert!(stderr.contains("cannot connect to 127.0.0.1:1; check that a server listens there"), "{stderr}");
 }
 
 #[test]

@@ -103,7 +103,7 @@ impl Connection {
             let reachable = reachable(resolved.collect()).await;
             ensure!(
                 !reachable.is_empty(),
-                "cannot connect to {}; start a node with `cargo xtask up`, choose another with --node, or use --start",
+                "cannot connect to {}; check that a server listens there, choose another with --node, or use --start",
                 url.authority()
             );
             config.urls.extend(reachable.iter().map(|_| url.clone()));

@@ -18,7 +18,7 @@ pub(crate) const METHOD: &str = "Method: the measured part of each run is split 
  interval covers the central 95 % of the changes. A result is better or worse if its interval excludes zero; expect one false \
  positive in twenty. Runs with fewer than 5 slices are inconclusive. Results with one value per run differ significantly if \
  each side has at least 4 runs and the sides do not overlap (p below 0.03). Error rates differ significantly if they are at least \
- 0.1 percentage points and three standard errors apart.";
+ 0.1 percentage points and three standard errors apart, and disconnects if they are three standard errors apart.";
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
@@ -100,6 +100,7 @@ pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
             rows.extend(error_row(name, first, second));
         }
     }
+    rows.extend(disconnect_row(first, second));
     rows.extend(cpu_row(first, second));
     let results = first.iter().flat_map(|run| &run.metrics).filter(|metric| !slow_time::is_condition(metric));
     for name in distinct(results.map(|metric| metric.name.as_str())) {
@@ -202,6 +203,21 @@ fn error_row(name: &str, first: &[RunReport], second: &[RunReport]) -> Option<Ro
     let is_significant = (second - first).abs() >= ERROR_POINTS_MIN.max(STANDARD_ERRORS_MIN * standard_error);
     let change = Change::of(is_significant.then_some(second < first), true);
     (pooled > 0.0).then(|| Row { name: format!("{name} errors"), unit: "%", first, second, interval: None, less_is_better: true, change })
+}
+
+/// Compares the unplanned disconnects per run, if there were any. With faults, their number depends on who used the failed node.
+fn disconnect_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
+    if first.iter().chain(second).any(|run| !run.faults.is_empty()) {
+        return None;
+    }
+    let runs = [first, second].map(|runs| runs.len() as f64);
+    let [first, second] = [first, second].map(|runs| runs.iter().map(|run| run.disconnects() as f64).collect::<Samples>().mean());
+    // The variance of a count of independent events equals its mean.
+    let standard_error = (first / runs[0] + second / runs[1]).sqrt();
+    let is_significant = (second - first).abs() >= STANDARD_ERRORS_MIN * standard_error;
+    let change = Change::of(is_significant.then_some(second < first), true);
+    let name = "unplanned disconnects".to_owned();
+    (standard_error > 0.0).then_some(Row { name, unit: "per run", first, second, interval: None, less_is_better: true, change })
 }
 
 /// Compares the CPU time of all nodes per delivery.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::measure::{ActionKind, Latencies, Tally};
-use crate::report::{HeadlineMetric, Slice, Sliced};
+use crate::report::{Fault, HeadlineMetric, Phase, Slice, Sliced};
 
 /// Builds a run of `slices` slices; `times_us` returns each slice's post latencies.
 fn run(slices: usize, times_us: impl Fn(usize) -> Vec<u64>) -> RunReport {
@@ -124,7 +124,7 @@ fn a_report_with_earlier_key_names_has_the_same_scenario() {
 }
 
 #[test]
-fn the_gate_fails_on_new_errors_and_newly_missed_thresholds() {
+fn the_gate_fails_on_new_errors_disconnects_and_newly_missed_thresholds() {
     let with_errors = |refused: u64| {
         let mut run = noisy_run(10, 1_000);
         run.actions[0].refused = refused;
@@ -134,7 +134,12 @@ fn the_gate_fails_on_new_errors_and_newly_missed_thresholds() {
         let thresholds = vec![Threshold { name: "post.intended.p99_ms".into(), found: Some(9.0), met, ..Threshold::default() }];
         RunReport { exit_code, thresholds, ..with_errors(0) }
     };
+    let with_disconnects = |disconnects: u64| RunReport { phases: vec![Phase { disconnects, ..Phase::default() }], ..with_errors(0) };
     let cases = [
+        ("connections start to drop", with_disconnects(0), with_disconnects(40), 99),
+        ("connections stop dropping", with_disconnects(40), with_disconnects(0), 0),
+        ("a few dropped connections", with_disconnects(0), with_disconnects(3), 0),
+        ("a fault drops connections", with_disconnects(0), RunReport { faults: vec![Fault::default()], ..with_disconnects(40) }, 0),
         ("errors rise from none", with_errors(0), with_errors(200), 99),
         ("errors fall", with_errors(200), with_errors(0), 0),
         ("a few errors", with_errors(0), with_errors(3), 0),

@@ -102,6 +102,10 @@ struct NodeSample {
 pub fn read(text: &[u8], all_phases: bool) -> Result<Measurements, String> {
     let report: Report = serde_json::from_slice(text).map_err(|error| format!("not a `hubbub-bench --json` report: {error}"))?;
     let nodes = report.server.nodes.len();
+    // Earlier harnesses recorded the usage of local processes only, which may be a proxy or just one of the nodes.
+    if report.diagnosis.nodes.len() > nodes {
+        return Err("the report lacks the usage of the --admin nodes; repeat the run with this release's hubbub-bench".into());
+    }
     if nodes == 0 {
         return Err("the report has no node resource usage; run hubbub-bench with --admin or --start".into());
     }
@@ -212,6 +216,15 @@ mod tests {
         json["diagnosis"]["nodes"] = serde_json::json!([{ "samples": [sample] }]);
         let machine = read(&serde_json::to_vec(&json).unwrap(), true).unwrap().machine;
         assert_eq!(machine, Machine { processors: 16.0, memory_bytes: (1u64 << 35) as f64 });
+    }
+
+    #[test]
+    fn report_with_the_usage_of_only_some_nodes_is_refused() {
+        for local_nodes in [0, 1] {
+            let mut json: serde_json::Value = serde_json::from_slice(&report(local_nodes)).unwrap();
+            json["diagnosis"]["nodes"] = serde_json::json!([{ "samples": [] }, { "samples": [] }]);
+            assert!(read(&serde_json::to_vec(&json).unwrap(), true).unwrap_err().contains("repeat the run"));
+        }
     }
 
     #[test]
