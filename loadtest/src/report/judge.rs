@@ -92,7 +92,8 @@ impl Threshold {
     }
 
     pub(crate) fn describe(&self) -> String {
-        let value = self.found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {}", (value * 100.0).round() / 100.0));
+        let decimals = if self.name.ends_with(".count") { 0 } else { 2 };
+        let value = self.found.map_or_else(|| "had no samples".to_owned(), |value| format!("was {value:.decimals$}"));
         let abort = self.aborted_s.map(|at_s| format!(", which stopped the run after {at_s:.0} s")).unwrap_or_default();
         format!("{} {value} (threshold {}){abort}", self.title(), self.bound)
     }
