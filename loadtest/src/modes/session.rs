@@ -156,7 +156,7 @@ async fn describe_node(admin: SocketAddr) -> NodeMetrics {
     NodeMetrics {
         id: value("hubbub_cluster_node_id"),
         version: labels.and_then(|labels| labels.split('"').nth(1)).map(str::to_owned),
-        memory_bytes_before: value("process_resident_memory_bytes"),
+        memory_bytes_before: value("hubbub_memory_used_bytes"),
         ..NodeMetrics::new(admin)
     }
 }

@@ -13,6 +13,10 @@ const QUEUED_LATENCY_US: u64 = 1_000_000;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Culprit {
+    /// A threshold names an action that nobody attempted.
+    Scenario {
+        action: String,
+    },
     Generator {
         lag_ms: f64,
         cpu_percent: f64,
@@ -65,7 +69,8 @@ impl Culprit {
     pub fn of_failure(report: &RunReport, interval: &Phase, missed: &[Threshold]) -> Self {
         let is_open = !missed.is_empty() && missed.iter().all(Threshold::is_open);
         let generator = Self::Generator { lag_ms: interval.lag_p99_us as f64 / 1000.0, cpu_percent: interval.generator_cpu_percent };
-        real_machine(report)
+        unused_action(interval, missed)
+            .or_else(|| real_machine(report))
             .or_else(|| is_open.then_some(generator))
             .or_else(|| refusals(interval, missed))
             .or_else(|| first_event(report, interval))
@@ -74,6 +79,16 @@ impl Culprit {
             .or_else(|| machine(report, interval))
             .unwrap_or_else(|| unknown(report))
     }
+}
+
+/// Applies if every miss is about such an action. Live deliveries are excluded, because a failed server also leaves none.
+fn unused_action(interval: &Phase, missed: &[Threshold]) -> Option<Culprit> {
+    let actions: Vec<_> = missed.iter().filter_map(|threshold| threshold.name.split('.').next()).collect();
+    let is_used = |name: &&str| {
+        ["all", "disconnects", "deliver", "viewer_deliver"].contains(name) || interval.actions.iter().any(|action| action.name == *name)
+    };
+    let first = actions.first().filter(|_| !actions.iter().any(is_used))?;
+    Some(Culprit::Scenario { action: (*first).to_owned() })
 }
 
 fn real_machine(report: &RunReport) -> Option<Culprit> {
@@ -132,6 +147,7 @@ fn machine(report: &RunReport, interval: &Phase) -> Option<Culprit> {
 impl fmt::Display for Culprit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Scenario { action } => write!(f, "no `{action}` was attempted, so check the scenario"),
             Self::Generator { lag_ms, cpu_percent } => write!(
                 f,
                 "the load generator fell behind (lag p99 {lag_ms:.1} ms, {cpu_percent:.0} % of a core), so give it more workers or cores"

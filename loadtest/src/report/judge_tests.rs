@@ -151,7 +151,9 @@ const CASES: &[Case] = &[
         it.slow_spike(800).during(0..5, |node| node.store_ms = 700.0);
         it.during(SPIKE, |node| node.queue = "memory".into()).during(SPIKE, |node| node.queue_percent = 95.0);
     }),
-    ("a threshold without samples", THRESHOLD_MISSED, "had no samples", |it| it.limits = vec![at_most("page.actual.max_ms", 10.0)]),
+    ("a threshold on an unused action, on a busy node", THRESHOLD_MISSED, "had no samples (threshold 10); no `page` was attempted", |it| {
+        it.during(SPIKE, |node| node.cpu_percent = Some(190.0)).limits = vec![at_most("page.actual.max_ms", 10.0)];
+    }),
     ("a recovery after an abort", THRESHOLD_MISSED, "stopped the run after 12 s", |it| {
         it.report.thresholds = vec![Threshold { found: Some(900.0), met: Some(false), aborted_s: Some(12.0), ..unjudged(&it.limits[0]) }];
     }),

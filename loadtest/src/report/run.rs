@@ -97,7 +97,7 @@ pub struct Node {
     /// This node's CPU time in the measured phases, divided by the deliveries of all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_us_per_delivery: Option<f64>,
-    /// Memory before any connection: private memory of a local process, or else resident memory.
+    /// Memory before any connection: private memory of a local process, or else resident memory without mapped files.
     #[serde(default)]
     pub memory_bytes_before: u64,
     pub memory_bytes_max: u64,

@@ -207,6 +207,13 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Counts a device's deliveries in one room, from `base` to `head`. A later event belongs to a request that was answered after the
+    /// head was read; the audit checks that the history has it.
+    pub(super) fn add_progress(&mut self, base: u64, received: u64, head: u64) {
+        self.due += head.saturating_sub(base);
+        self.delivered += received.min(head).saturating_sub(base);
+    }
+
     pub fn merge(&mut self, other: Self) {
         self.counts.merge(other.counts);
         self.violations.merge(other.violations);
@@ -221,5 +228,19 @@ impl Outcome {
         self.uncompared += other.uncompared;
         self.rooms_audited.extend(other.rooms_audited);
         self.unfinished = self.unfinished.take().or(other.unfinished);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_event_after_the_head_neither_counts_nor_makes_up_for_a_missing_one() {
+        let mut outcome = Outcome::default();
+        outcome.add_progress(2, 11, 10);
+        assert_eq!((outcome.due, outcome.delivered), (8, 8));
+        outcome.add_progress(2, 9, 10);
+        assert_eq!((outcome.due, outcome.delivered), (16, 15));
     }
 }

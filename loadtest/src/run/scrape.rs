@@ -52,7 +52,7 @@ impl Metrics {
             memory_limit_bytes: self.sum("hubbub_memory_limit_bytes") as u64,
             io_workers: self.series("hubbub_edge_connections").count() as u32,
             lag_ms: mean_ms("hubbub_runtime_lag_seconds").max(mean_ms("hubbub_edge_turn_seconds")),
-            memory_bytes: self.sum("process_resident_memory_bytes") as u64,
+            memory_bytes: self.sum("hubbub_memory_used_bytes") as u64,
             queue: queue.to_owned(),
             queue_percent: used * 100.0,
             store_ms: if is_stalled { elapsed_s * 1000.0 } else { store_ms },
@@ -136,6 +136,12 @@ mod tests {
     fn cpu_use_covers_one_interval_and_is_unknown_across_a_restart() {
         let scrape = |cpu_s: f64| Metrics(format!("process_cpu_seconds_total {cpu_s}\n"));
         assert_eq!([7.5, 0.25].map(|cpu_s| scrape(cpu_s).since(&scrape(7.0), 2.0).cpu_percent), [Some(25.0), None]);
+    }
+
+    #[test]
+    fn memory_leaves_out_mapped_files() {
+        let scrape = Metrics("process_resident_memory_bytes 75\nhubbub_memory_used_bytes 20\n".to_owned());
+        assert_eq!(scrape.since(&scrape, 1.0).memory_bytes, 20);
     }
 
     #[test]

@@ -158,7 +158,7 @@ impl Worker {
             }
         };
         let viewed = self.viewers.verify(&self.job, &self.shared.targets, &heads).await?;
-        self.converge(&heads).await?;
+        let heads = self.converge(heads).await?;
         self.finish(&heads, viewed).await
     }
 
@@ -407,8 +407,14 @@ impl Worker {
     }
 
     /// Waits until every device has reached `heads`. On timeout, records a violation for each one that has not.
-    async fn converge(&mut self, heads: &[u64]) -> Result<()> {
-        if self.settle(heads).await > 0 {
+    /// Returns the final heads, which include the requests that were still being retried when `heads` were read.
+    async fn converge(&mut self, mut heads: Vec<u64>) -> Result<Vec<u64>> {
+        let mut behind = self.settle(&heads).await;
+        if behind == 0 {
+            heads.iter_mut().zip(self.seen_heads()).for_each(|(head, seen)| *head = seen.max(*head));
+            behind = self.wait_until_settled(0..self.online, &heads).await;
+        }
+        if behind > 0 {
             let mut accounting = self.shared.accounting.borrow_mut();
             for user in &self.users[..self.joined] {
                 let core = user.core();
@@ -420,7 +426,8 @@ impl Worker {
                 }
             }
         }
-        self.report_second().await
+        self.report_second().await?;
+        Ok(heads)
     }
 
     /// Closing a million connections can saturate the machine for longer than the audit retries a request.
@@ -456,19 +463,15 @@ impl Worker {
     }
 
     fn outcome(&self, heads: &[u64], unknown: u64) -> Outcome {
-        let mut due = 0;
-        let mut delivered = 0;
+        let mut deliveries = Outcome::default();
         for user in &self.users[..self.joined] {
-            for (room, base, received) in user.core().room_progress() {
-                due += heads[room as usize].saturating_sub(base);
-                delivered += received.saturating_sub(base);
-            }
+            user.core().room_progress().for_each(|(room, base, received)| deliveries.add_progress(base, received, heads[room as usize]));
         }
         let Accounting { counts, ledger, .. } = &*self.shared.accounting.borrow();
         let receivers = self.joined as u64;
         let violations = ledger.violations.clone();
         let uncompared = ledger.uncompared;
         let unanswered = self.unanswered_latencies();
-        Outcome { counts: *counts, unknown, unanswered, due, delivered, receivers, uncompared, violations, ..Outcome::default() }
+        Outcome { counts: *counts, unknown, unanswered, receivers, uncompared, violations, ..deliveries }
     }
 }
