@@ -273,6 +273,22 @@ fn server_that_is_not_hubbub_is_detected() {
 }
 
 #[test]
+fn wrong_path_in_the_node_url_is_named() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/chat", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let body = r#"{"type":"about:blank","title":"","status":404,"code":"not_found","number":1,"detail":"","temporary":false}"#;
+        let response = format!("HTTP/1.1 404 Not Found\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+        for mut stream in listener.incoming().flatten() {
+            let _ =
+                std::io::Read::read(&mut stream, &mut [0; 4096]).and_then(|_| std::io::Write::write_all(&mut stream, response.as_bytes()));
+        }
+    });
+    let (code, stderr) = code_and_stderr(&["quick", "--node", &url]);
+    assert!(code == Some(1) && stderr.contains("check the path in --node"), "{stderr}");
+}
+
+#[test]
 fn empty_history_directory_and_invalid_persona_name_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     assert!(code_and_stderr(&["check", path_str(folder.path())]).1.contains("is not a history written by --history"));

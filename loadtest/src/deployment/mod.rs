@@ -101,6 +101,9 @@ impl Deployment {
         let response = tokio::time::timeout(FIRST_RESPONSE_TIMEOUT, api.call::<Value>(Method::GET, "/v1/server", None)).await;
         let info = match response.with_context(|| format!("{node} accepts connections but does not respond; is it a Hubbub node?"))? {
             Ok(info) => info,
+            Err(Error::Problem(problem)) if problem.status == 404 && target.url.is_some_and(|url| !url.path.is_empty()) => {
+                bail!("{node} does not serve the API under this path; check the path in --node")
+            }
             // The first release lacks this route.
             Err(Error::Problem(problem)) if problem.status == 404 => Value::Null,
             Err(error) => bail!("{node} did not respond like a Hubbub node ({error}); check the port and the scheme (http:// or https://)"),

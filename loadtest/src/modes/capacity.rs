@@ -73,6 +73,7 @@ async fn search(scenario: &Scenario, node: &node::Options, output: &output::Opti
     let mut capacity = 0.0;
     let conclude = |report: &mut RunReport| {
         let (last_passed, reason) = report.last_passed_step(&scenario.threshold);
+        report.show_failed_step(&scenario.threshold);
         report.metrics = headline::capacity(report, &loads, last_passed, &reason);
         capacity = report.metrics[0].value;
         // A missed threshold is the expected way for a capacity run to end.

@@ -225,6 +225,15 @@ impl RunReport {
         (last_passed, format!("in `{}`, {reason}", step.name))
     }
 
+    /// Reports the thresholds of the step that ended a search, because the total of all steps can meet what that step missed.
+    pub(crate) fn show_failed_step(&mut self, limits: &[scenario::Threshold]) {
+        let failed = self.phases.iter().find(|phase| has_step_failed(phase, limits));
+        let Some(step) = failed.filter(|step| step.measured && self.judges_thresholds()) else { return };
+        for (threshold, limit) in self.thresholds.iter_mut().zip(limits).filter(|(_, limit)| limit.phase.is_none()) {
+            *threshold = Threshold { phase: Some(step.name.clone()), ..evaluate(limit, step) };
+        }
+    }
+
     /// The measurements of an interrupted or unfinished run are incomplete, so they neither meet nor miss a threshold.
     pub(super) fn judges_thresholds(&self) -> bool {
         self.stopped_s.is_none() && self.integrity.unfinished.is_none()

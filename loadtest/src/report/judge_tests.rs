@@ -227,6 +227,15 @@ fn capacity_is_the_last_step_before_the_first_failure() {
 }
 
 #[test]
+fn a_search_reports_the_thresholds_of_the_step_that_ended_it() {
+    let limits = vec![at_most("post.intended.p50_ms", 100.0)];
+    let mut report = planted(|it| it.slow_spike(800).limits = limits.clone());
+    assert_eq!(report.thresholds[0].met, Some(true));
+    report.show_failed_step(&limits);
+    assert_eq!((report.thresholds[0].phase.as_deref(), report.thresholds[0].met), (Some("spike"), Some(false)));
+}
+
+#[test]
 fn an_interrupted_run_or_a_phase_that_did_not_run_leaves_thresholds_unjudged() {
     let results = |report: RunReport| (report.exit_code, report.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>());
     assert_eq!(results(planted(|it| it.report.stopped_s = Some(30.0))), (RED, vec![None, None]));

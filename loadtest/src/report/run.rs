@@ -119,7 +119,7 @@ pub struct Phase {
     #[serde(default)]
     pub lag_max_us: u64,
     pub generator_cpu_percent: f64,
-    /// Users' connections that ended although neither the scenario nor a `reconnect` asked for it.
+    /// Connections of users and viewers that ended although neither the scenario nor a `reconnect` asked for it.
     #[serde(default)]
     pub disconnects: u64,
 }

@@ -186,6 +186,7 @@ impl Pool {
             }
             Stop::Disconnect(reason) => {
                 self.last_error = Some(format!("{origin}: {reason}"));
+                self.shared.tally.lost_connections += u64::from(self.viewers[index].expects_to_stay());
                 // Any other node, so that the viewers of a dead node spread evenly.
                 slot.node = (slot.node + rand::random_range(1..nodes.len().max(2))) % nodes.len();
                 let delay_us = if slot.state == State::Live { self.settings.reconnect_delay_us } else { 0 };

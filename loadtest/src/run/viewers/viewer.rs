@@ -77,6 +77,8 @@ pub struct Viewer {
     pub timer_us: u64,
     /// When the last live connection was lost.
     lost_us: u64,
+    /// Whether the server has sent `reconnect` on this connection.
+    is_redirected: bool,
     /// `None` on Centrifugo.
     liveness: Option<Liveness>,
     is_fetching: bool,
@@ -120,7 +122,13 @@ impl Viewer {
         Ok(())
     }
 
+    /// Whether losing the connection now would be an unplanned disconnect.
+    pub(crate) fn expects_to_stay(&self) -> bool {
+        self.is_live && !self.is_redirected
+    }
+
     pub(crate) fn on_disconnect(&mut self) {
+        self.is_redirected = false;
         if std::mem::take(&mut self.is_live) {
             self.lost_us = now_us();
         }
@@ -273,7 +281,10 @@ impl Viewer {
             Update::Deferred { id: requests::READ_ID, .. } | Update::Ignored => return Ok(()),
             Update::Deferred { code, .. } => return Err(Stop::Disconnect(code.text().to_owned())),
             Update::Behind { .. } => return Err(Stop::Disconnect("the server sent `behind`".to_owned())),
-            Update::Reconnect => return Err(Stop::Disconnect("the server sent `reconnect`".to_owned())),
+            Update::Reconnect => {
+                self.is_redirected = true;
+                return Err(Stop::Disconnect("the server sent `reconnect`".to_owned()));
+            }
         };
         if is_first {
             self.cursor.start(head);
@@ -309,6 +320,16 @@ fn expect_position(cursor: &Cursor, seq: u64) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_live_connection_without_a_redirect_is_lost_unplanned() {
+        let mut viewer = Viewer { is_live: true, is_redirected: true, ..Viewer::new(0, 0) };
+        assert!(!viewer.expects_to_stay());
+        viewer.on_disconnect();
+        assert!(!viewer.expects_to_stay());
+        viewer.is_live = true;
+        assert!(viewer.expects_to_stay());
+    }
 
     #[test]
     fn a_viewer_leaves_only_with_everything_that_was_due() {

@@ -113,8 +113,8 @@ pub struct Coverage {
 
 const NODES_MAX: u32 = 10_000;
 /// Below these minimums, an estimate would be noise.
-const MESSAGES_MIN: f64 = 1_000.0;
-const CPU_S_MIN: f64 = 1.0;
+pub(super) const MESSAGES_MIN: f64 = 1_000.0;
+pub(super) const CPU_S_MIN: f64 = 1.0;
 
 /// The CPU cores that one idle connection uses, with the default heartbeat.
 const CONNECTION_CORES: f64 = 0.32e-6;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use super::core::{Coverage, Load, Measurements, NodeLimits, Resources};
+use super::core::{CPU_S_MIN, Coverage, Load, MESSAGES_MIN, Measurements, NodeLimits, Resources};
 use super::fit::Range;
 
 /// With fewer messages, the store's size reflects its own overhead more than the messages.
@@ -59,7 +59,8 @@ pub struct Estimate {
 #[derive(Debug, thiserror::Error)]
 pub enum PlanError {
     #[error(
-        "not enough data for an estimate: {messages:.0} messages in {seconds:.0} s. Retry after more traffic, or run \
+        "not enough data for an estimate: {messages:.0} messages per node in {seconds:.0} s, but it needs {MESSAGES_MIN} and \
+         {CPU_S_MIN} s of CPU time. Measure more traffic, or run \
          `{MEASURE_COMMAND}` and add `--run run.json`"
     )]
     Measured { messages: f64, seconds: f64 },

@@ -167,7 +167,7 @@ fn too_little_data_suggests_the_measurement_command() {
     let mut measured = measured(49.0, CONNECTIONS);
     measured.intervals.truncate(1);
     let refused = plan(request(700.0), &measured).unwrap_err().to_string();
-    assert!(refused.starts_with("not enough data for an estimate: 500 messages in 5 s.") && refused.contains(MEASURE_COMMAND), "{refused}");
+    assert!(refused.contains("500 messages per node in 5 s, but it needs 1000 and 1 s") && refused.contains(MEASURE_COMMAND), "{refused}");
 }
 
 #[test]
