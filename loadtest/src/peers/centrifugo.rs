@@ -88,7 +88,8 @@ fn join(address: SocketAddr, key: &EncodingKey, member: usize, room: usize) -> R
     let expires = jsonwebtoken::get_current_timestamp() + TOKEN_LIFETIME_S;
     let claims = json!({ "sub": format!("member{member}"), "exp": expires, "channels": [channel] });
     let token = jsonwebtoken::encode(&Header::default(), &claims, key)?;
-    let mut connection = Connection::open(Target::new(address), Transport::Centrifugo)?;
+    // Without its own address, a member could not use the ports that another server's closed connections still hold.
+    let mut connection = Connection::open(Target::new(address).with_source(0, member), Transport::Centrifugo)?;
     connection.send(format!(r#"{{"id":1,"connect":{{"token":"{token}"}}}}"#))?;
     let reply = connection.receive("the connect reply")?;
     check_subscription(&reply, &channel).with_context(|| format!("connect reply {}", String::from_utf8_lossy(&reply)))?;
