@@ -29,8 +29,8 @@ pub struct Config {
     /// Between runs, the projector sleeps for the first duration and then waits up to the second for a wake-up. It skips both under a large
     /// backlog, and repeats the wait for up to 5 s under traffic. Longer delays write more rows per store call.
     pub projection_interval: (Duration, Duration),
-    /// How long each projection run may pace its writes while nothing waits for it, so that appends do not queue behind a burst. Zero
-    /// disables pacing, which suits a store where a call costs the same regardless of its size.
+    /// The time over which the projector spreads the waiting events while nothing waits for it, so that appends do not queue behind a
+    /// burst. Zero disables pacing, which suits a store where a call costs the same regardless of its size.
     pub projection_pacing: Duration,
     pub room_idle: Duration,
     pub session_idle: Duration,

@@ -10,6 +10,7 @@ use futures_util::future::{join_all, try_join_all};
 use schema::record::{MentionRow, RoomSummary, Watermark};
 use schema::{Event, EventBody, RoomId, SlotId};
 use store::{Barrier, Error, RecordsExt, SegmentLimits, Write};
+use tokio::time::Instant;
 
 use super::schedule::Pacing;
 use super::{Projector, ROWS_MAX, erasure, head_row, newest_only, rows};
@@ -18,9 +19,9 @@ use crate::telemetry::metrics::metrics;
 
 /// Events converted to rows between yields, because a message in flight may be waiting for this thread.
 const PART_EVENTS: usize = ROWS_MAX;
-/// Rows written at once, unless the round is paced.
+/// Rows that are prepared before they are written.
 const WRITES_MAX: usize = 2_048;
-/// Pause after each paced call. Pacing keeps appends from queueing behind a burst.
+/// Pause after each step of a paced write. Pacing keeps appends from queueing behind a burst.
 const PACED_WRITE_DELAY: Duration = Duration::from_millis(5);
 /// A regular round trims a journal only this often per full segment, because nothing but whole segments can be dropped.
 const TRIMS_PER_SEGMENT: u64 = 4;
@@ -46,7 +47,7 @@ impl Projector {
         let mut writes = Vec::new();
         for part in sorted.chunks(PART_EVENTS) {
             writes.extend(self.rows_of(part));
-            if writes.len() >= WRITES_MAX || self.should_pace(pacing) {
+            if writes.len() >= WRITES_MAX {
                 self.write(std::mem::take(&mut writes), pacing).await?;
             } else {
                 tokio::task::yield_now().await;
@@ -91,7 +92,7 @@ impl Projector {
 
     /// Completes batches whose rows were written after `barrier` was taken.
     pub(super) async fn commit(&self, batches: &[Batch], barrier: Option<Barrier<'_>>, pacing: Pacing) -> Result<(), Error> {
-        let trim_every = if pacing.is_regular() { (SegmentLimits::current().blocks / TRIMS_PER_SEGMENT).max(1) } else { 1 };
+        let trim_every = if pacing == Pacing::Regular { (SegmentLimits::current().blocks / TRIMS_PER_SEGMENT).max(1) } else { 1 };
         // With a barrier, the watermark needs a wait of its own, so trimming is left to the sweep.
         let trim_every = barrier.is_none().then_some(trim_every);
         let synced = barrier.unwrap_or_else(|| self.env.records.sync());
@@ -131,20 +132,22 @@ impl Projector {
         batches.iter().for_each(|(slot, ..)| self.record(*slot, &Err(error.clone())));
     }
 
-    /// Makes many small calls, so that the store can fill each group commit around appends. They are concurrent, except while pacing.
+    /// Makes many small calls, so that the store can fill each group commit around appends. Those of one step are concurrent.
     async fn write(&self, writes: Vec<Write>, pacing: Pacing) -> Result<(), Error> {
-        let mut writes = writes.into_iter().peekable();
-        let mut calls = Vec::new();
-        while writes.peek().is_some() {
-            let call = self.env.records.put_many(writes.by_ref().take(ROWS_MAX).collect());
-            if self.should_pace(pacing) {
-                call.await?;
+        let mut writes = writes.into_iter();
+        let mut step = PACED_WRITE_DELAY;
+        while writes.len() > 0 {
+            let started = Instant::now();
+            let paced_calls = self.paced_calls(pacing, step);
+            let count = writes.len().div_ceil(ROWS_MAX).min(paced_calls.unwrap_or(usize::MAX));
+            let calls: Vec<_> = (0..count).map(|_| self.env.records.put_many(writes.by_ref().take(ROWS_MAX).collect())).collect();
+            try_join_all(calls).await?;
+            if paced_calls.is_some() {
                 tokio::time::sleep(PACED_WRITE_DELAY).await;
-            } else {
-                calls.push(call);
+                step = started.elapsed();
             }
         }
-        try_join_all(calls).await.map(drop)
+        Ok(())
     }
 }
 

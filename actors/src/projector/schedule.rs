@@ -14,6 +14,7 @@ use store::{Error, Journal};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::ROWS_MAX;
 use super::round::Batch;
 use crate::config::Config;
 use crate::confirmations::Confirmations;
@@ -48,15 +49,13 @@ pub struct Projector {
     pub projected: Box<dyn Fn(SlotId, u64) + Send + Sync>,
 }
 
-/// The time until which a round may pace its writes. `None` disables pacing, because something waits for the round.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Pacing(Option<Instant>);
-
-impl Pacing {
-    /// Whether the round runs on its schedule, and not for a flush or a backlog.
-    pub(super) fn is_regular(self) -> bool {
-        self.0.is_some()
-    }
+/// Whether a round may spread its writes over time.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pacing {
+    /// The round runs on its schedule.
+    Regular,
+    /// A flush or a backlog waits for the round.
+    Urgent,
 }
 
 impl Projector {
@@ -79,10 +78,10 @@ impl Projector {
             // A wake-up from during the last run is usually stale. A tail that is still long repeats it with its next append.
             self.wakeup.notified().now_or_never();
             self.wait_for_work().await;
-            let mut pacing = Pacing::default();
+            let mut pacing = Pacing::Urgent;
             if !self.has_backlog() {
                 self.wait_for_run().await;
-                pacing = Pacing(Some(Instant::now() + self.env.config.projection_pacing));
+                pacing = Pacing::Regular;
             }
             let ends = self.last_blocks(self.healthy_slots());
             // A failure is recorded on the slots of its round.
@@ -128,21 +127,34 @@ impl Projector {
     }
 
     fn has_backlog(&self) -> bool {
+        self.events_without_backlog().is_none()
+    }
+
+    /// The events in the healthy slots' tails, or `None` if they are a backlog.
+    fn events_without_backlog(&self) -> Option<usize> {
         let Config { tail_events_max, tail_bytes_max, node_tail_bytes_max, .. } = self.env.config;
         // Excludes bytes reserved by appends in flight, which cannot be projected yet.
         let mut node_bytes = 0;
-        self.healthy_slots().any(|slot| {
+        let events_of = |slot| {
             let tail = self.tails.slot(slot);
+            let events = tail.events();
             let bytes = tail.bytes();
             node_bytes += bytes;
-            tail.events() >= tail_events_max / BACKLOG_DIVISOR
+            let is_backlog = events >= tail_events_max / BACKLOG_DIVISOR
                 || bytes >= tail_bytes_max / BACKLOG_DIVISOR
-                || node_bytes >= node_tail_bytes_max / BACKLOG_DIVISOR / 2
-        })
+                || node_bytes >= node_tail_bytes_max / BACKLOG_DIVISOR / 2;
+            (!is_backlog).then_some(events)
+        };
+        self.healthy_slots().map(events_of).sum()
     }
 
-    pub(super) fn should_pace(&self, pacing: Pacing) -> bool {
-        pacing.0.is_some_and(|until| Instant::now() < until) && !self.has_backlog()
+    /// How many store calls a paced write makes in a `step` of time, or `None` if it must not be paced.
+    pub(super) fn paced_calls(&self, pacing: Pacing, step: Duration) -> Option<usize> {
+        let period = self.env.config.projection_pacing;
+        if pacing == Pacing::Urgent || period.is_zero() {
+            return None;
+        }
+        Some(calls_per_step(self.events_without_backlog()?, step, period))
     }
 
     pub(super) fn slots(&self) -> impl Iterator<Item = SlotId> {
@@ -155,9 +167,9 @@ impl Projector {
         let ends = self.last_blocks(self.slots());
         if !ends.is_empty() && self.has_barrier().await? {
             let batches = self.oldest_batches(&self.due_slots(&ends), usize::MAX);
-            return self.write_rows(&batches, Pacing::default()).await;
+            return self.write_rows(&batches, Pacing::Urgent).await;
         }
-        self.project_up_to(ends, Pacing::default()).await
+        self.project_up_to(ends, Pacing::Urgent).await
     }
 
     /// Flushes one slot, so that its next owner has little to replay. Does nothing with a write barrier, which a handover cannot wait for.
@@ -166,7 +178,7 @@ impl Projector {
         if ends.is_empty() || self.has_barrier().await? {
             return Ok(());
         }
-        self.project_up_to(ends, Pacing::default()).await
+        self.project_up_to(ends, Pacing::Urgent).await
     }
 
     async fn has_barrier(&self) -> Result<bool, Error> {
@@ -212,7 +224,7 @@ impl Projector {
         let batches = self.oldest_batches(&due, ROUND_EVENTS);
         let mut written = Vec::new();
         for part in batches.chunks(CONCURRENT_RETRIES) {
-            let writes: Vec<_> = part.chunks(1).map(|batch| self.write_rows(batch, Pacing::default())).collect();
+            let writes: Vec<_> = part.chunks(1).map(|batch| self.write_rows(batch, Pacing::Urgent)).collect();
             for (result, batch) in join_all(writes).await.into_iter().zip(part) {
                 match result {
                     Ok(()) => written.push(batch.clone()),
@@ -220,7 +232,7 @@ impl Projector {
                 }
             }
         }
-        if written.is_empty() { Ok(()) } else { self.commit(&written, barrier, Pacing::default()).await }
+        if written.is_empty() { Ok(()) } else { self.commit(&written, barrier, Pacing::Urgent).await }
     }
 
     fn has_failed(&self, slot: SlotId) -> bool {
@@ -263,4 +275,30 @@ fn allocate(mut remaining: usize, slots: &[(usize, SlotId)], shares: &mut HashMa
         (*share, remaining) = (*share + more, remaining - more);
     }
     remaining
+}
+
+/// The rate is the one that would write the waiting events in one `period`. It therefore settles at the rate at which events arrive. A fixed
+/// rate would leave a busy node a burst to catch up, during which it would refuse posts.
+fn calls_per_step(waiting_events: usize, step: Duration, period: Duration) -> usize {
+    let rows = waiting_events as f64 * step.div_duration_f64(period);
+    (rows as usize / ROWS_MAX).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paced_writes_keep_up_with_any_rate_without_a_burst() {
+        for events_per_step in [50, 250, 600] {
+            let mut waiting = 0;
+            for _ in 0..2_000 {
+                waiting += events_per_step;
+                let rows = calls_per_step(waiting, Duration::from_millis(10), Duration::from_secs(1)) * ROWS_MAX;
+                assert!(rows <= events_per_step + ROWS_MAX, "{rows} rows for {events_per_step} events");
+                waiting = waiting.saturating_sub(rows);
+            }
+            assert!(waiting <= 100 * (events_per_step + ROWS_MAX), "{waiting} events wait");
+        }
+    }
 }
