@@ -15,8 +15,8 @@ const LATENCY_MAX_US: u64 = 250_000;
 /// A step ends early when the posts of this many seconds are undelivered.
 const BACKLOG_MAX_S: f64 = 3.0;
 const FEED_LAG_MAX_S: f64 = 2.0;
-/// Allows for the pacing of projections, and for gauges that are updated once a second.
-const CATCH_UP_MAX_S: f64 = 4.0;
+/// Allows for two paced projection runs, the wait of 2 s between them, and gauges that are updated once a second.
+const CATCH_UP_MAX_S: f64 = 6.0;
 /// A step's CPU time, with the work that it left behind, may exceed its duration by this share, or by `OVERRUN_MIN_S`.
 const OVERRUN_SHARE: f64 = 0.05;
 const OVERRUN_MIN_S: f64 = 0.5;
