@@ -64,7 +64,7 @@ impl IoWorker {
     /// Makes a slice of the writes that are due. Waiting commands get as much time as the writes, because their output may share those.
     pub(super) fn write_due(&mut self) {
         let budget = if self.has_commands() { self.slice().div_ceil(HOLDS_PER_WRITE) } else { self.slice() };
-        let since_us = self.now_us.saturating_sub(self.write_delay_us);
+        let Some(since_us) = self.now_us.checked_sub(self.write_delay_us) else { return };
         for _ in 0..budget {
             let Some((index, bytes, deliveries)) = self.held.pop(since_us) else { break };
             self.backlog.work += 1;
