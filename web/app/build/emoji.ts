@@ -31,8 +31,7 @@ export function emoji(): Plugin {
 const moduleOf = (rows: unknown): string => `export default JSON.parse(${JSON.stringify(JSON.stringify(rows))});`;
 const data = (path: string): unknown => JSON.parse(readFileSync(createRequire(import.meta.url).resolve(`emojibase-data/${path}.json`), 'utf8'));
 
-/** The data has a redundant U+FE0F after some emoji. Keyboards and the server spell them without it. */
-const read = (language: string): Full[] => (data(`${language}/data`) as Full[]).map((each) => ({ ...each, emoji: each.emoji.replace(/(?<=\p{Emoji_Presentation})\ufe0f/gu, '') }));
+const read = (language: string): Full[] => data(`${language}/data`) as Full[];
 
 /** GitHub's and Slack's names. Slack's win where the two differ. */
 function shortcodes(): [name: string, emoji: string][] {

@@ -1,6 +1,6 @@
 // What the screens are made from: rows of a log, what is pending over it, names in a text being written.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { apply, EMPTY_LOG, mergePage, type Entry, type Event, type EventBody } from '@hubbub/sdk';
 import { completing, fromWire, score, toWire } from '../src/model/compose';
@@ -43,9 +43,9 @@ test('the "New" line stands before the first unread message of somebody else, on
   expect(kinds(rowsOf([said(1, BEN), said(2, ANN), said(3, BEN), said(4, BEN)], 2, ANN).rows)).toEqual(['start', 'day', 'first', 'first', 'new', 'first', 'next']);
 });
 
-test('rows that grow one by one are the rows that are made at once', () => {
+test('rows that grow one by one are the rows that are made at once', async () => {
   const made = fc.array(fc.record({ who: fc.constantFrom(ANN, BEN), kind: fc.nat(4), gap: fc.nat(90_000_000) }), { maxLength: 60 });
-  fc.assert(fc.property(made, fc.nat(60), (steps, from) => {
+  await fc.assert(fc.property(made, fc.nat(60), (steps, from) => {
     let at = NOON;
     const events = steps.map(({ who, kind, gap }, i) => {
       at += gap;

@@ -1,6 +1,6 @@
 // History with long runs of edits and reactions.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   EMPTY_LOG,
@@ -26,10 +26,10 @@ function compact(all: Event[], from: number, to: number): Page {
   return { ...page(all, from, to, all.length), events: all.slice(from - 1, to).filter((event) => targetOf(event) === null), marks };
 }
 
-test('compact and ordinary pages merge in any order without losing or repeating a message', () => {
+test('compact and ordinary pages merge in any order without losing or repeating a message', async () => {
   const all = journal(Array.from({ length: 59 }, (_, n) => ({ kind: n % 10, who: n, what: n })));
   const seq = fc.integer({ min: 1, max: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(seq, seq, fc.boolean())), (drawn) => {
       const pages = drawn.map(([a, b, isCompact]) => ({
         isCompact,

@@ -1,6 +1,6 @@
 // Ordered delivery under seeded random sequences of traffic, membership changes and faults.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import type { Client, Positions } from '../src';
 import { advance, newClient, range } from './fake-client';
@@ -86,7 +86,7 @@ async function forAll(extra: Action[], check: (seqs: number[], starts: number[],
     size: fc.integer({ min: 1, max: 50 }),
   });
   const jitter = fc.double({ min: 0, max: 0.99, noNaN: true });
-  const runs = fc.asyncProperty(
+  const runs = fc.property(
     fc.array(step, { maxLength: 40, size: 'max' }),
     fc.constantFrom(7, 200),
     jitter,

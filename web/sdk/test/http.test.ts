@@ -1,6 +1,6 @@
 // Broken responses in every kind of request, paged history, and the encodings that replace missing globals.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { FilesApi, ServerClient, TransferApi } from '../src';
 import { fromBase64Url, toBase64, utf8, utf8Length } from '../src/encoding';
@@ -98,7 +98,7 @@ test('history applies edits, leaves out deleted messages, and fills its limit fr
   await expect(client.history('a', { limit: 0 })).rejects.toThrow('positive integer');
 });
 
-test("the encodings agree with Node's, also for broken surrogate pairs", () => {
+test("the encodings agree with Node's, also for broken surrogate pairs", async () => {
   const text = fc.string({ unit: fc.constantFrom('\ud83d', '\ude00', '👋', '\0', '\uffff', 'é', 'a', '%', '&', '+', ' ', '?', '~') });
   const agrees = fc.property(text, (value) => {
     const bytes = Buffer.from(value);
@@ -106,7 +106,7 @@ test("the encodings agree with Node's, also for broken surrogate pairs", () => {
     expect(fromBase64Url(bytes.toString('base64url'))).toBe(bytes.toString('latin1'));
     expect(new URLSearchParams(queryString({ none: undefined, value, n: 0 })).get('value') ?? '').toBe(bytes.toString());
   });
-  fc.assert(agrees, { seed: 54 });
+  await fc.assert(agrees, { seed: 54 });
 });
 
 test('only the route decides whether a body that is not JSON is a download', async () => {

@@ -1,6 +1,6 @@
 // The one equation of a client: applying what comes, in whatever order it comes, to whatever is known, gives what is.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { apply, contiguousSeq, EMPTY_LOG, lastOf, liveSpan, marksOf, mergePage, missing, noteHead, trim, type RoomLog } from '../src/log';
 import { isPinned } from '../src/marks';
@@ -27,8 +27,8 @@ function view(log: RoomLog): unknown {
 
 const fresh = (all: Event[]): RoomLog => mergePage(EMPTY_LOG, page(all, 1, all.length, all.length));
 
-test('events applied one by one to a stale log give what a fresh page gives', () => {
-  fc.assert(fc.property(steps, fc.nat(), (made, cut) => {
+test('events applied one by one to a stale log give what a fresh page gives', async () => {
+  await fc.assert(fc.property(steps, fc.nat(), (made, cut) => {
     const all = journal(made);
     const known = 1 + (cut % all.length);
     let log = mergePage(EMPTY_LOG, page(all, 1, known, known));
@@ -38,9 +38,9 @@ test('events applied one by one to a stale log give what a fresh page gives', ()
   }));
 });
 
-test('pages and live events in any order, some twice, give what a fresh page gives', () => {
+test('pages and live events in any order, some twice, give what a fresh page gives', async () => {
   const pieces = fc.array(fc.tuple(fc.nat(), fc.nat(40), fc.nat()), { maxLength: 30 });
-  fc.assert(fc.property(steps, pieces, fc.nat(), (made, asked, start) => {
+  await fc.assert(fc.property(steps, pieces, fc.nat(), (made, asked, start) => {
     const all = journal(made);
     let head = 1 + (start % all.length);
     let log = noteHead(EMPTY_LOG, head, all[head - 1]!.ordinal);
@@ -57,8 +57,8 @@ test('pages and live events in any order, some twice, give what a fresh page giv
   }));
 });
 
-test('spans stay apart, rise, and hold exactly the events of their numbers', () => {
-  fc.assert(fc.property(steps, fc.array(fc.tuple(fc.nat(), fc.nat(30)), { maxLength: 12 }), (made, asked) => {
+test('spans stay apart, rise, and hold exactly the events of their numbers', async () => {
+  await fc.assert(fc.property(steps, fc.array(fc.tuple(fc.nat(), fc.nat(30)), { maxLength: 12 }), (made, asked) => {
     const all = journal(made);
     let log = EMPTY_LOG;
     for (const [from, size] of asked) {

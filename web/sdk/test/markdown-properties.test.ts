@@ -1,6 +1,6 @@
 // Properties of the parser on generated text. To fuzz it, set FUZZ_RUNS and FUZZ_SEED.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Nodes } from 'mdast';
 import { expect, test } from 'vitest';
 import { parse } from '../src/markdown';
@@ -105,9 +105,9 @@ function sources(node: Nodes, quotes = 0): string {
 
 test(
   'no character is lost or added, except the delimiters of formatting that was applied',
-  () => {
+  async () => {
     const seen = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(message, (text) => {
         const tree = parse(text, false);
         for (const node of descendants(tree)) seen.add(node.type);
@@ -136,8 +136,8 @@ test(
 
 test(
   'a line without formatting also keeps its white space',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(
         message.map((text) => text.replace(/[\r\n]/g, ' ').trim()),
         (text) => {
@@ -153,8 +153,8 @@ test(
 
 test(
   'exactly the mentions that notify are shown as mentions, and every link is http, https or mailto',
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(message, fc.boolean(), (text, imported) => {
         const nodes = descendants(parse(text, imported));
         expect([...new Set(nodes.flatMap((node) => (node.type === 'mention' ? node.user : [])))]).toEqual(mentioned(text));

@@ -1,6 +1,6 @@
 // Reaction counts from the server's totals and later events, in a `Rooms` against a model of the server.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { RequestError } from '../src/codes';
 import { marksOf } from '../src/log';
@@ -119,7 +119,7 @@ test.each([false, true])('a popular message holds a bounded number of users (0.6
 test('counts are exact unless they are marked as an estimate, and then after a refresh', async () => {
   const step = fc.record({ who: fc.nat(7), emoji: fc.constantFrom('👍', '🎉'), on: fc.boolean(), action: fc.nat(9) });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 20 }), fc.array(step, { maxLength: 40, size: 'max' }), async (before, live) => {
+    fc.property(fc.array(step, { maxLength: 20 }), fc.array(step, { maxLength: 40, size: 'max' }), async (before, live) => {
       const world = Object.assign(new World(), { usersMax: 3 });
       for (const { who, emoji, on } of before) world.react(who, emoji, on);
       (await world.open()).rooms.retain(ROOM);

@@ -1,6 +1,6 @@
 // A browser keeps exactly the text that the server has not confirmed.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test, vi } from 'vitest';
 import { messageOf, withdraw } from '../src';
 import { editKey } from '../src/browser';
@@ -75,7 +75,7 @@ const CROSSED_UPLOADS: Step[] = [
 
 test('two devices lose no text and send none twice, through reloads, outages and ended logins', { timeout: 120_000 }, async () => {
   vi.spyOn(Math, 'random').mockReturnValue(0.5);
-  const property = fc.asyncProperty(steps, async (script) => {
+  const property = fc.property(steps, async (script) => {
     startServer();
     const pages = [await open(), await open()];
     const typed: string[] = [];

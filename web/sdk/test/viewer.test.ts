@@ -1,6 +1,6 @@
 // `RoomViewer` against scripted sockets at protocol level 4: ordering, gaps, failover, tokens and writes.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { foldOf } from '../src/fold';
 import { LIMITS } from '../src/generated/types';
@@ -68,8 +68,8 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers().restoreAllMocks());
 
-test('the sequencer releases every event once and in order, in whatever order they come', () => {
-  fc.assert(
+test('the sequencer releases every event once and in order, in whatever order they come', async () => {
+  await fc.assert(
     fc.property(fc.shuffledSubarray([...events(1, 30), ...events(1, 30)], { minLength: 60 }), (arrivals) => {
       const sequencer = new Sequencer();
       sequencer.restart(3);
@@ -80,9 +80,9 @@ test('the sequencer releases every event once and in order, in whatever order th
   );
 });
 
-test('the list agrees with the fold that the state hash uses', () => {
+test('the list agrees with the fold that the state hash uses', async () => {
   const step = fc.record({ kind: fc.nat(9), who: fc.nat(4), what: fc.nat(50) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
       const [log, list] = [journal(steps), new MessageList(8)];
       for (const event of log) list.apply(event);
