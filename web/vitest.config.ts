@@ -9,6 +9,8 @@ export default defineConfig({
     ...deadlines,
     include: ['sdk/test/**/*.test.ts', 'app/test/**/*.test.ts', 'e2e/grafana/schema.test.ts'],
     environment: 'node',
+    // The app's model reads `localStorage` on import, and Node's own prints a warning then.
+    execArgv: ['--no-experimental-webstorage'],
     // Plugins apply only to inlined packages, and the Markdown tests must run the parser that is shipped.
     server: { deps: { inline: [/\/micromark\//] } },
   },

@@ -1,5 +1,4 @@
 // The browser's tests: the real node (HUBBUB_BIN), the built client, Chromium. One file at a time by default, because service tests and benchmarks share resources.
-// Node 20 has a WebSocket, behind a flag.
 import { defineConfig } from 'vitest/config';
 import { deadlines } from '../deadlines.ts';
 import { isPart, selectPart, TAGS } from './src/parts.ts';
@@ -8,7 +7,6 @@ import { skipReporter } from './src/skip-reporter.ts';
 export default defineConfig(({ mode }) => ({
   test: {
     include: ['**/*.test.ts'], environment: 'node', env: { HUBBUB_OUTBOUND_ALLOW_PUBLIC: 'false' }, fileParallelism: false, retry: 0,
-    execArgv: 'WebSocket' in globalThis ? [] : ['--experimental-websocket'],
     reporters: ['default', skipReporter],
     tags: TAGS,
     ...deadlines,

@@ -109,8 +109,7 @@ test('while it fails, a request that the room would refuse for now gets a tempor
 });
 
 test("a slow answer holds back the user's later requests to that room, and nothing else", async () => {
-  let release!: (reply: Reply) => void;
-  const held = new Promise<Reply>((resolve) => (release = resolve));
+  const { promise: held, resolve: release } = Promise.withResolvers<Reply>();
   hook.respond = ({ data }) => (data.message.text === 'slow' ? held : {});
   const other = await backend.room(ann);
   const queued = Promise.all([send(ann, { post: { text: 'slow' } }), send(ann, { post: { text: 'fast' } }), send(ann, { leave: {} })]);

@@ -3,7 +3,6 @@
 
 import { Client, RecentRooms, trackUnread, unreadCount, type ClientInit, type Ready } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { WebSocket } from 'ws';
 import { Backend, range, type AppUser } from '../src/backend';
 import { eventually } from '../src/browser';
 
@@ -55,10 +54,13 @@ function start(client: Client): Promise<Ready> {
 async function listed(user: AppUser, query: string, resume: { room: string; seq: number }[] = []): Promise<string[]> {
   const hello = { token: await tokenOf(user), device: crypto.randomUUID(), resume };
   const socket = new WebSocket(`${backend.node.url.replace('http', 'ws')}/v1/ws?${query}`);
-  socket.on('open', () => socket.send(JSON.stringify({ hello })));
-  const frame = await new Promise<Buffer>((resolve, reject) => socket.once('message', resolve).once('error', reject));
+  const frame = Promise.withResolvers<MessageEvent<string>>();
+  socket.onopen = () => socket.send(JSON.stringify({ hello }));
+  socket.onmessage = frame.resolve;
+  socket.onerror = frame.reject;
+  const { data } = await frame.promise;
   socket.close();
-  return (JSON.parse(frame.toString()) as { ready: Ready }).ready.rooms.map(({ room }) => room).toSorted();
+  return (JSON.parse(data) as { ready: Ready }).ready.rooms.map(({ room }) => room).toSorted();
 }
 
 test('`ready` lists the recent, unread and resumed rooms, and all rooms unless level 6 asks for fewer', async () => {

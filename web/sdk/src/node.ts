@@ -1,4 +1,4 @@
-// The package's entry point in Node, whose version 20 has no global WebSocket.
+// The package's entry point in Node, where the client connects through `node-socket.ts`.
 
 import { Client as PortableClient, type ClientInit } from './client';
 import { open } from './node-socket';

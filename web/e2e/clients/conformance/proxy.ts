@@ -90,8 +90,8 @@ export class FaultProxy implements SocketHost {
     this.outages.push(fault);
     fault.hits.push(...this.sockets.filter((socket) => socket.open));
     for (const socket of fault.hits) socket.drop();
-    let restore!: () => void;
-    this.online = new Promise((resolve) => (restore = resolve));
+    const { promise, resolve: restore } = Promise.withResolvers<void>();
+    this.online = promise;
     return away().finally(restore);
   }
 

@@ -1,4 +1,4 @@
-// The viewer's entry point in Node, whose version 20 has no global WebSocket.
+// The viewer's entry point in Node, where it connects through `node-socket.ts`.
 
 import { open } from '../node-socket';
 import { RoomViewer as PortableViewer, type RoomViewerOptions } from './viewer';

@@ -19,8 +19,8 @@ export class NodeKill {
 
   /** Every participant must call this before the first of them is connected. */
   participate(run: (scenario: Scenario) => Promise<void>): Promise<void> {
-    let release!: () => void;
-    this.prepared.push(new Promise((resolve) => (release = resolve)));
+    const { promise, resolve: release } = Promise.withResolvers<void>();
+    this.prepared.push(promise);
     return run((scene) => this.scenario(scene, release)).finally(release);
   }
 
