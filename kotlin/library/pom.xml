@@ -12,22 +12,26 @@
   <name>Hubbub Kotlin SDK</name>
   <description>Realtime client for the Hubbub chat server, for Android and the JVM</description>
 
+  <properties>
+    <okhttp.version>5.5.1</okhttp.version>
+  </properties>
+
   <dependencies>
-    <!-- Unlike version 5, this is one artifact for both Android and the JVM. -->
+    <!-- Gradle resolves this to okhttp-android or okhttp-jvm. For Maven it is an empty jar: see the profile below. -->
     <dependency>
       <groupId>com.squareup.okhttp3</groupId>
       <artifactId>okhttp</artifactId>
-      <version>4.12.0</version>
+      <version>${okhttp.version}</version>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
       <artifactId>kotlinx-coroutines-core-jvm</artifactId>
-      <version>1.10.2</version>
+      <version>1.11.0</version>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
       <artifactId>kotlinx-serialization-json-jvm</artifactId>
-      <version>1.9.0</version>
+      <version>1.13.0</version>
     </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
@@ -38,7 +42,7 @@
     <dependency>
       <groupId>org.jetbrains.kotlinx</groupId>
       <artifactId>kotlinx-coroutines-test-jvm</artifactId>
-      <version>1.10.2</version>
+      <version>1.11.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -73,7 +77,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>animal-sniffer-maven-plugin</artifactId>
-        <version>1.24</version>
+        <version>1.29.1</version>
         <configuration>
           <signature>
             <groupId>com.toasttab.android</groupId>
@@ -93,7 +97,7 @@
       <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>flatten-maven-plugin</artifactId>
-        <version>1.7.0</version>
+        <version>1.10.2</version>
         <configuration>
           <flattenMode>oss</flattenMode>
           <outputDirectory>${project.build.directory}</outputDirectory>
@@ -109,7 +113,7 @@
       </plugin>
       <plugin>
         <artifactId>maven-source-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
         <executions>
           <execution>
             <goals>
@@ -120,4 +124,22 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <!-- Maven activates this profile, also in projects that depend on the SDK. Gradle ignores activation by JDK, so an Android app does not get
+         the classes of both okhttp-jvm and okhttp-android. -->
+    <profile>
+      <id>okhttp-for-maven</id>
+      <activation>
+        <jdk>[1.8,)</jdk>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>com.squareup.okhttp3</groupId>
+          <artifactId>okhttp-jvm</artifactId>
+          <version>${okhttp.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

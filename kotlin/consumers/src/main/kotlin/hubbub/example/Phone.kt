@@ -22,7 +22,7 @@ fun main(args: Array<String>): Unit = runBlocking {
         println(client.request("GET", "/v1/files/${attachment.id}"))
 
         System.err.println("Press Enter to sign out")
-        readlnOrNull()
+        val _ = readlnOrNull()
         client.signOut()
     }
 }
