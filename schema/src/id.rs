@@ -71,48 +71,82 @@ macro_rules! id {
     };
 }
 
-id!(/// A user.
-    UserId);
-id!(/// One installation of a client.
-    DeviceId);
-id!(/// A conversation or a workspace (a room without messages).
-    RoomId);
-id!(/// Client-generated id of an ordered request. Retries must reuse it.
-    Cmid);
-id!(/// A signed-in device's tokens.
-    LoginId);
-id!(/// The data set a node serves; when it changes, clients must discard cached state.
-    InstallationId);
+id!(
+    /// A user.
+    UserId
+);
+id!(
+    /// One installation of a client.
+    DeviceId
+);
+id!(
+    /// A conversation or a workspace (a room without messages).
+    RoomId
+);
+id!(
+    /// Client-generated id of an ordered request. Retries must reuse it.
+    Cmid
+);
+id!(
+    /// A signed-in device's tokens.
+    LoginId
+);
+id!(
+    /// The data set a node serves; when it changes, clients must discard cached state.
+    InstallationId
+);
 
-id!(/// An invitation to sign up.
-    InviteId);
+id!(
+    /// An invitation to sign up.
+    InviteId
+);
 
-id!(/// A moderation rule.
-    RuleId);
-id!(/// A reported message in a moderation queue.
-    ReportId);
+id!(
+    /// A moderation rule.
+    RuleId
+);
+id!(
+    /// A reported message in a moderation queue.
+    ReportId
+);
 
-id!(/// An API key or a webhook.
-    IntegrationId);
+id!(
+    /// An API key or a webhook.
+    IntegrationId
+);
 
-id!(/// A scheduled message. The client generates it.
-    ScheduledId);
-id!(/// A sidebar section. The client generates it.
-    SectionId);
+id!(
+    /// A scheduled message. The client generates it.
+    ScheduledId
+);
+id!(
+    /// A sidebar section. The client generates it.
+    SectionId
+);
 
-id!(/// A durable job.
-    JobId);
+id!(
+    /// A durable job.
+    JobId
+);
 
-id!(/// An uploaded file.
-    FileId);
+id!(
+    /// An uploaded file.
+    FileId
+);
 
-id!(/// A call or a live stream.
-    CallId);
-id!(/// One device's stay in a call. The device chooses a random id.
-    PeerId);
+id!(
+    /// A call or a live stream.
+    CallId
+);
+id!(
+    /// One device's stay in a call. The device chooses a random id.
+    PeerId
+);
 
-id!(/// A shared document.
-    DocumentId);
+id!(
+    /// A shared document.
+    DocumentId
+);
 
 impl UserId {
     /// The author of events that the server creates itself. No account has this id.

@@ -59,7 +59,7 @@ impl Filter {
 /// The year, month, week or day that `value` names. A month's name means the latest such month.
 fn period(value: &str, zone: &str, now_ms: u64) -> Option<Range<u64>> {
     let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
-    let today = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone()).date();
+    let today = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned_datetime(zone.clone()).date();
     let date = |year: &str, month: &str, day: &str| -> Option<Date> {
         let year: i16 = year.parse().ok().filter(|year| *year >= 1000)?;
         Date::new(year, month.parse().ok()?, day.parse().ok()?).ok()
@@ -80,6 +80,6 @@ fn period(value: &str, zone: &str, now_ms: u64) -> Option<Range<u64>> {
         [year, month, day] => (date(year, month, day)?, Span::new().days(1)),
         _ => return None,
     };
-    let start = |day: Date| day.to_zoned(zone.clone()).map_or(u64::MAX, |time| time.timestamp().as_millisecond().max(0) as u64);
+    let start = |day: Date| day.to_zoned_datetime(zone.clone()).map_or(u64::MAX, |time| time.timestamp().as_millisecond().max(0) as u64);
     Some(start(first)..start(first.saturating_add(length)))
 }

@@ -46,7 +46,7 @@ fn watch(path: &Path) -> Result<()> {
 fn build_client(work: &Path) -> Result<PathBuf> {
     for program in ["node", "npm"] {
         if Command::new(program).arg("--version").output().is_err() {
-            return Err(format!("`{program}` was not found in PATH. Install Node.js 20.19 or newer, with npm.").into());
+            return Err(format!("`{program}` was not found in PATH. Install Node.js 26 or newer, with npm.").into());
         }
     }
     if work.exists() {

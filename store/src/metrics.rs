@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn each_table_has_its_own_read_counter() {
         let counts: Vec<Arc<AtomicU64>> = Table::ALL.iter().map(|_| Arc::default()).collect();
-        let reads = ReadCounters(counts.iter().cloned().map(Counter::from_arc).collect());
+        let reads = ReadCounters(counts.iter().map(|count| Counter::from_arc(count.clone())).collect());
         for (table, count) in Table::ALL.iter().zip(&counts) {
             reads.count(*table);
             assert_eq!(count.load(Ordering::Relaxed), 1, "{}", table.name());

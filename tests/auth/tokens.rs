@@ -80,7 +80,7 @@ async fn a_token_signed_by_hmac_with_the_public_key_is_refused() {
     let pem = format!("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n", URL_SAFE_NO_PAD.encode(&public));
     for secret in [public, pem.into_bytes()] {
         let header = Header { alg: Algorithm::HS256, ..forger.header() };
-        let token = jsonwebtoken::encode(&header, &forger.claims, &EncodingKey::from_secret(&secret)).unwrap();
+        let token = jsonwebtoken::encode(&header, &forger.claims, &EncodingKey::from_secret(&secret).unwrap()).unwrap();
         assert_eq!(forger.check(&token), REFUSED);
     }
 }

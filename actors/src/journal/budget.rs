@@ -29,7 +29,7 @@ impl TailBudget {
     /// Returns `None` if the bytes do not fit. An empty budget accepts any size.
     pub(crate) fn try_reserve(self: &Arc<Self>, bytes: usize, bytes_max: usize) -> Option<Reservation> {
         let fits = |used: usize| (used == 0 || used + bytes <= bytes_max).then_some(used + bytes);
-        self.bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits).ok()?;
+        self.bytes.try_update(Ordering::Relaxed, Ordering::Relaxed, fits).ok()?;
         Some(Reservation { budget: self.clone(), bytes })
     }
 

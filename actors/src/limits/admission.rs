@@ -114,7 +114,7 @@ impl Gate {
 }
 
 fn try_add(count: &AtomicUsize, by: usize, max: usize) -> Option<()> {
-    let raised = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |current| current.checked_add(by).filter(|next| *next <= max));
+    let raised = count.try_update(Ordering::Relaxed, Ordering::Relaxed, |current| current.checked_add(by).filter(|next| *next <= max));
     raised.ok().map(drop)
 }
 

@@ -265,7 +265,7 @@ impl State {
             _ if self.has_moved => {}
             RoomMessage::Requests(requests) => {
                 self.last_used = Instant::now();
-                let inputs: SmallVec<[RoomRequest; 1]> = requests.into_iter().map(|request| self.register(request)).collect();
+                let inputs: SmallVec<RoomRequest, 1> = requests.into_iter().map(|request| self.register(request)).collect();
                 self.step(myself, inputs.into_iter().map(Input::Request));
                 self.usage.set_roughly(self.memory_bytes());
             }

@@ -107,7 +107,8 @@ impl SessionCache {
     /// The generation for an activating session, taken before it reads anything. `None`: the store may still lack a recent mention.
     pub(crate) fn generation_for(&self, user: UserId) -> Option<CacheGeneration> {
         let shard = self.shard(user);
-        Some(self.generation()).filter(|_| shard.has_no_recent_notice(user, |notice| notice.is_mention))
+        let generation = self.generation();
+        shard.has_no_recent_notice(user, |notice| notice.is_mention).then_some(generation)
     }
     /// Must be called before the session passivates, so that any later message activates it from this snapshot.
     pub fn put(&self, user: UserId, grant: u64, generation: Option<CacheGeneration>, snapshot: &SessionSnapshot, now: Instant) {

@@ -1,5 +1,7 @@
 //! openraft's network interface, implemented over the cluster lane.
 
+#![allow(clippy::result_large_err, reason = "openraft defines the error types")]
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

@@ -145,6 +145,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 }
 
 impl LogStore {
+    #[allow(clippy::result_large_err, reason = "openraft defines the error type")]
     async fn write_behind(&self, write: Write) -> Result<(), StorageError> {
         let written: io::Result<()> = self.writer.write_behind(write).await;
         Ok(written.map_err(|error| StorageIOError::write_logs(&error))?)

@@ -45,15 +45,21 @@ pub struct LiveKit {
     url: String,
     api_url: String,
     key: String,
-    secret: EncodingKey,
+    secret: String,
     fault: Fault,
 }
 
 impl LiveKit {
     /// Clients connect to `url`, and this node to `api_url`. Both may have a WebSocket or an HTTP scheme.
     pub fn new(client: Client, url: &str, api_url: &str, key: &str, secret: &str) -> Self {
-        let secret = EncodingKey::from_secret(secret.as_bytes());
-        Self { client, url: http_url(url), api_url: http_url(api_url), key: key.to_owned(), secret, fault: Fault::default() }
+        Self {
+            client,
+            url: http_url(url),
+            api_url: http_url(api_url),
+            key: key.to_owned(),
+            secret: secret.to_owned(),
+            fault: Fault::default(),
+        }
     }
 
     pub(super) fn origins(&self) -> Vec<String> {
@@ -113,7 +119,8 @@ impl LiveKit {
 
     fn sign(&self, subject: &str, grant: &Value, lifetime_s: u64) -> Result<String, RequestError> {
         let claims = json!({ "iss": self.key, "sub": subject, "exp": now_ms() / 1000 + lifetime_s, "video": grant });
-        jsonwebtoken::encode(&Header::default(), &claims, &self.secret).map_err(|_| ErrorCode::Internal.into())
+        let key = EncodingKey::from_secret(self.secret.as_bytes());
+        key.and_then(|key| jsonwebtoken::encode(&Header::default(), &claims, &key)).map_err(|_| ErrorCode::Internal.into())
     }
 
     async fn send(&self, method: &str, call: CallId, body: Value) -> Result<Value, RequestError> {

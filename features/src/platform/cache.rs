@@ -155,7 +155,7 @@ impl<S: Source> Cache<S> {
             entry.used_at.store(now, Ordering::Relaxed);
         }
         let take_turn = |tried_at: u64| (now.abs_diff(tried_at) > entry.retry_after_ms.load(Ordering::Relaxed)).then_some(now);
-        if is_old && entry.tried_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_turn).is_ok() {
+        if is_old && entry.tried_at.try_update(Ordering::Relaxed, Ordering::Relaxed, take_turn).is_ok() {
             let earlier_attempts = entry.attempts.fetch_add(1, Ordering::Relaxed);
             entry.retry_after_ms.store(Self::retry_delay_ms(earlier_attempts), Ordering::Relaxed);
             let cache = self.clone();

@@ -80,7 +80,7 @@ impl ZipStream {
 }
 
 fn options(method: CompressionMethod, size_bound: u64) -> SimpleFileOptions {
-    let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
+    let now = jiff::Timestamp::now().to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let modified =
         DateTime::from_date_and_time(now.year() as u16, now.month() as u8, now.day() as u8, now.hour() as u8, now.minute() as u8, 0);
     let options = SimpleFileOptions::default().compression_method(method).last_modified_time(modified.unwrap_or_default());

@@ -35,7 +35,7 @@ impl Finder {
         };
         let text = text.get(..TEXT_BYTES)?;
         let is_intact = &text[31..] == FILLER.as_bytes() && &text[16..25] == b" to room ";
-        Some((digits(&text[25..29])? as usize, digits(&text[6..16])?)).filter(|_| is_intact)
+        is_intact.then_some((digits(&text[25..29])? as usize, digits(&text[6..16])?))
     }
 }
 

@@ -64,7 +64,7 @@ fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error>
         server = server.with_companion(node);
         addresses.push(address);
     }
-    let key = EncodingKey::from_secret(secret.as_bytes());
+    let key = EncodingKey::from_secret(secret.as_bytes())?;
     let layout = setup.layout;
     let join_node = move |member: usize, room: usize| join(addresses[layout.node_of(member, addresses.len())], &key, member, room);
     let adapter = Adapter::peer(layout.shape(), join_node, classify, post);

@@ -123,7 +123,7 @@ impl Tiff {
 
     /// `None` if the first entry is invalid: a wrong pointer must not lead to overwritten pixels.
     fn directory(&self, scanner: &mut Scanner<'_>, offset: u64) -> Option<Directory> {
-        let mut rest = Some(after(&self.span, offset)).filter(|_| offset >= 8)?;
+        let mut rest = (offset >= 8).then(|| after(&self.span, offset))?;
         let start = rest.start;
         let count = self.number(scanner, &mut rest, if self.offset_bytes == 8 { 8 } else { 2 })?;
         self.entry(scanner, &mut rest.clone()).filter(|first| first.unit_bytes > 0)?;

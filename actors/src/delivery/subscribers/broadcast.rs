@@ -8,7 +8,7 @@ use schema::peer::trace::Step;
 use schema::peer::{Outcome, PeerMessage};
 use schema::server::Events;
 use schema::{Event, RoomId, ServerEvent};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::reaction_buffer::is_reaction;
 use super::{AddressedResponse, Entry, Subscribers, remote};
@@ -21,7 +21,7 @@ use crate::telemetry::metrics::metrics;
 /// Output grouped by destination, so that each I/O worker and node gets one batch. Nodes are sent theirs first.
 #[derive(Default)]
 pub(super) struct Outgoing {
-    workers: SmallVec<[(u16, SmallVec<[WorkerCommand; 2]>); 1]>,
+    workers: SmallVec<(u16, SmallVec<WorkerCommand, 2>), 1>,
     nodes: Vec<(NodeId, Vec<(u64, Outcome)>)>,
 }
 
@@ -44,7 +44,7 @@ impl Outgoing {
     pub(super) fn add(&mut self, worker: u16, command: WorkerCommand) {
         match self.workers.iter_mut().find(|(other, _)| *other == worker) {
             Some((_, commands)) => commands.push(command),
-            None => self.workers.push((worker, smallvec![command])),
+            None => self.workers.push((worker, SmallVec::from([command]))),
         }
     }
 }
@@ -68,7 +68,7 @@ impl Subscribers {
             entry.broadcasts += 1;
             entry.removals += events.iter().filter(|event| event.body.removed().is_some()).count() as u32;
             let head = entry.view.as_ref().map_or(0, |view| view.head);
-            let fresh: SmallVec<[&Arc<Event>; 4]> = events.iter().filter(|event| event.seq > head).collect();
+            let fresh: SmallVec<&Arc<Event>, 4> = events.iter().filter(|event| event.seq > head).collect();
             if let Some(remote) = &entry.remote {
                 // A remote subscriber that detects a gap requests the missing events itself.
                 remote::send_events((&self.peers, &self.tracer), room, remote.subscriptions.followers(), &fresh);

@@ -127,7 +127,7 @@ struct Entry {
     /// Counts member removals. A membership check that was made while this changed must be repeated.
     removals: Counter,
     /// Connections per I/O worker: the `Join`s pushed, minus the departures that the worker has reported.
-    workers: SmallVec<[(u16, u32); 2]>,
+    workers: SmallVec<(u16, u32), 2>,
     /// The users who have joined since `workers` was last empty.
     members: UserFilter,
     pending_joins: u32,

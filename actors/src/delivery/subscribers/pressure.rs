@@ -109,7 +109,7 @@ impl Subscribers {
         let now_ms = self.peers.uptime.elapsed_ms();
         self.pressure.senders.lock().insert(owner, now_ms + SENDER_LIFETIME_MS);
         let claim = |due_ms| (now_ms >= due_ms).then_some(now_ms + REPORT_INTERVAL_MS);
-        if self.pressure.next_report_ms.fetch_update(Relaxed, Relaxed, claim).is_ok() {
+        if self.pressure.next_report_ms.try_update(Relaxed, Relaxed, claim).is_ok() {
             let notice = PeerMessage::Notice { to: Audience::Nodes, kind: PRESSURE_NOTICE.to_owned(), data: delay_ms.to_string() };
             let mut senders = self.pressure.senders.lock();
             senders.retain(|_, until_ms| now_ms < *until_ms);

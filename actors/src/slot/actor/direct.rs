@@ -54,7 +54,7 @@ impl SharedState {
         let is_submission = matches!(message, Some(SlotMessage::Submit { .. }));
         let locked = self.locked.lock().await;
         if is_submission {
-            let _ = self.queued_submissions.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1));
+            let _ = self.queued_submissions.try_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1));
         }
         self.begin(locked).ok_or("an update of the slot's state was interrupted")
     }

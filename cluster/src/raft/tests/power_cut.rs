@@ -8,7 +8,7 @@ use openraft::storage::{RaftLogStorage, RaftLogStorageExt, RaftStateMachine};
 use openraft::testing::log_id;
 use openraft::{RaftLogReader, RaftSnapshotBuilder};
 use parking_lot::Mutex;
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 use super::super::{Disk, Entry, Vote};
 use super::storage;
@@ -60,30 +60,30 @@ impl DiskContents {
 }
 
 impl StorageBackend for SimDisk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.0.lock().cached.len() as u64)
     }
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let contents = self.0.lock();
         let found = contents.cached.get(offset as usize..offset as usize + out.len());
         out.copy_from_slice(found.ok_or_else(|| io::Error::other("read past the end"))?);
         Ok(())
     }
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let mut contents = self.0.lock();
         contents.count_write()?;
         contents.cached.resize(len as usize, 0);
         contents.synced.resize(len as usize, 0);
         Ok(())
     }
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         let mut contents = self.0.lock();
         contents.count_write()?;
         contents.synced = contents.cached.clone();
         contents.unsynced.clear();
         Ok(())
     }
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut contents = self.0.lock();
         contents.count_write()?;
         contents.cached[offset as usize..offset as usize + data.len()].copy_from_slice(data);

@@ -102,7 +102,7 @@ impl Bare {
         (0..BULK_ROWS).for_each(|_| batch.append_statement(self.insert.clone()));
         let batch = self.session.prepare_batch(&batch).await?;
         let worker = async || {
-            while remaining.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok() {
+            while remaining.try_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok() {
                 let room = self.new_partition();
                 let event = &[7u8; EVENT_BYTES][..];
                 let values: Vec<_> = (0..BULK_ROWS).map(|number| (room, number, event)).collect();

@@ -243,9 +243,11 @@ impl OidcProvider {
         let bare =
             issuer.split("://").nth(1).filter(|bare| self.settings.kind() == ProviderKind::Google && unverified.claims["iss"] == *bare);
         let expected = Expected { issuer: bare.unwrap_or(&issuer), audience: client_id, tenant };
-        // A provider without a signing key uses the client secret (OpenID Connect Core, 10.1).
-        let claims = if unverified.header.alg.family() == AlgorithmFamily::Hmac && !client_secret.is_empty() {
-            expected.verify(token, &[DecodingKey::from_secret(client_secret.as_bytes())])?
+        // A provider without a signing key uses the client secret (OpenID Connect Core, 10.1). An empty secret is not a valid key.
+        let claims = if unverified.header.alg.family() == AlgorithmFamily::Hmac
+            && let Ok(key) = DecodingKey::from_secret(client_secret.as_bytes())
+        {
+            expected.verify(token, &[key])?
         } else {
             expected.verify_remote(token, &self.key_set, &metadata.jwks_uri).await?
         };

@@ -104,7 +104,7 @@ impl IssuerSettings {
     /// `None` if a key cannot be parsed.
     pub(super) fn static_keys(&self) -> Option<Vec<DecodingKey>> {
         if !self.secret.is_empty() {
-            return Some(vec![DecodingKey::from_secret(self.secret.as_bytes())]);
+            return Some(vec![DecodingKey::from_secret(self.secret.as_bytes()).ok()?]);
         }
         // Environment files often hold PEM on one line, with escaped line breaks.
         let text = self.public_key.replace("\\n", "\n");
