@@ -5,7 +5,7 @@
 # `distroless`, or `ffmpeg` for an image that also converts video and HEIC photos.
 ARG VARIANT
 
-FROM node:22-bookworm-slim AS web
+FROM node:26-bookworm-slim AS web
 WORKDIR /build/web
 # Dependencies get their own layer, because they rarely change.
 COPY web/package.json web/package-lock.json web/.npmrc* ./
@@ -18,7 +18,7 @@ RUN npm run build --workspace=app && node app/build/compress.mjs
 
 # To skip compilation, replace this stage with a directory that holds `hubbub`, `hubbub-bench` and an empty `data`:
 #   docker build -f deploy/Dockerfile --build-context server=DIRECTORY -t hubbub .
-FROM rust:1.95-bookworm AS server
+FROM rust:1.100-bookworm AS server
 RUN rustup component add llvm-tools
 WORKDIR /build
 COPY . .

@@ -49,7 +49,7 @@ struct Keyspace {
 
 impl Keyspace {
     fn nodetool(&self, arguments: &[&str]) {
-        succeed(Command::new("java").current_dir(&self.node_dir).arg("@nodetool.args").args(arguments));
+        succeed(Command::new(self.node_dir.join("java")).current_dir(&self.node_dir).arg("@nodetool.args").args(arguments));
     }
 
     /// Leaves the tables alone that are as in their snapshot already, because each import starts a JVM.

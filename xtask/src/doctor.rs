@@ -21,6 +21,7 @@ pub struct Tool {
 const BUILD_MEMORY_GB: f64 = 5.0;
 
 const BROWSERS: &[&str] = &["chromium", "chromium-browser", "google-chrome"];
+const CASSANDRA_JAVA: &[&str] = &["java"];
 
 /// The tools that `up` needs, and the only ones that a new user must have.
 pub const REQUIRED: &[Tool] = &[
@@ -28,7 +29,7 @@ pub const REQUIRED: &[Tool] = &[
         name: "Rust",
         programs: &["cargo"],
         args: &["--version"],
-        min_version: &[1, 95],
+        min_version: &[1, 100],
         hint: "install it with rustup, or run `rustup update stable`",
     },
     Tool {
@@ -39,7 +40,7 @@ pub const REQUIRED: &[Tool] = &[
         hint: "run `apt-get install gcc`, or install Xcode's command line tools",
     },
     Tool { name: "make", programs: &["make", "gmake"], args: &["--version"], min_version: &[], hint: "run `apt-get install make`" },
-    Tool { name: "Node", programs: &["node"], args: &["--version"], min_version: &[20, 19], hint: "install Node 20.19 or newer" },
+    Tool { name: "Node", programs: &["node"], args: &["--version"], min_version: &[26], hint: "install Node 26 or newer" },
     Tool { name: "npm", programs: &["npm"], args: &["--version"], min_version: &[], hint: "it comes with Node" },
     Tool { name: "git", programs: &["git"], args: &["--version"], min_version: &[2], hint: "run `apt-get install git`" },
 ];
@@ -60,8 +61,8 @@ pub const FOR_TESTS: &[Tool] = &[
         programs: &["python3"],
         // Debian packages ensurepip, which venv needs, separately.
         args: &["-c", "import ensurepip, platform; print(platform.python_version())"],
-        min_version: &[3, 11],
-        hint: "run `apt-get install python3 python3-venv` (3.11 or newer)",
+        min_version: &[3, 15],
+        hint: "install Python 3.15 or newer, with its `venv` module",
     },
     Tool {
         name: "ShellCheck",
@@ -77,14 +78,8 @@ pub const FOR_TESTS: &[Tool] = &[
         min_version: &[3, 12],
         hint: "install the Dart SDK, or install micromamba and run `.ci/install`",
     },
-    Tool { name: "Go", programs: &["go"], args: &["version"], min_version: &[1, 19], hint: "run `apt-get install golang-go`" },
-    Tool {
-        name: "javac",
-        programs: &["javac"],
-        args: &["--version"],
-        min_version: &[17],
-        hint: "run `apt-get install default-jdk-headless`",
-    },
+    Tool { name: "Go", programs: &["go"], args: &["version"], min_version: &[1, 27], hint: "install Go 1.27 or newer" },
+    Tool { name: "javac", programs: &["javac"], args: &["--version"], min_version: &[25], hint: "install JDK 25 or newer" },
     Tool { name: "ffmpeg", programs: &["ffmpeg"], args: &["-version"], min_version: &[], hint: "run `apt-get install ffmpeg`" },
     Tool { name: "libvips", programs: &["vips"], args: &["--version"], min_version: &[], hint: "run `apt-get install libvips-tools`" },
     Tool { name: "ExifTool", programs: &["exiftool"], args: &["-ver"], min_version: &[], hint: "run `apt-get install exiftool`" },
@@ -146,12 +141,12 @@ pub const FOR_OBSERVE: &[Tool] = &[Tool {
 pub const FOR_CASSANDRA: &[Tool] = &[
     Tool {
         name: "Java",
-        programs: &["java"],
+        programs: CASSANDRA_JAVA,
         args: &["--version"],
         min_version: &[17],
-        hint: "install Java 17 or 21 (24 is too new for Cassandra 5): `apt-get install default-jdk-headless`",
+        hint: "Cassandra 5 needs JDK 17 or 21, so run `apt-get install default-jdk-headless`, or set CASSANDRA_JAVA_HOME",
     },
-    Tool { name: "Maven", programs: &["mvn"], args: &["--version"], min_version: &[], hint: "run `apt-get install maven`" },
+    Tool { name: "Maven", programs: &["mvn"], args: &["--version"], min_version: &[3, 10], hint: "install Maven 3.10 or newer" },
 ];
 
 /// For `up --redis`, the `redis` test stage and the `centrifugo-redis` peer.
@@ -228,6 +223,17 @@ pub fn chromium() -> Option<PathBuf> {
     std::env::var_os("CHROMIUM").map(PathBuf::from).or_else(|| candidates.find(|file| file.is_file()))
 }
 
+/// The `java` of `CASSANDRA_JAVA_HOME`, or of the system's JDK 21 or 17. Cassandra 5 needs the security manager, which Java 24 removed.
+pub fn cassandra_java() -> Option<PathBuf> {
+    let installed = |prefix: &str| {
+        let homes = std::fs::read_dir("/usr/lib/jvm").ok()?.flatten();
+        homes.filter(|home| home.file_name().to_string_lossy().starts_with(prefix)).map(|home| home.path()).min()
+    };
+    let configured = std::env::var_os("CASSANDRA_JAVA_HOME").map(PathBuf::from);
+    let home = configured.or_else(|| installed("java-21-")).or_else(|| installed("java-17-"))?;
+    Some(home.join("bin/java"))
+}
+
 /// Fails only if a required tool is missing.
 pub fn run() -> Result<()> {
     for (title, tools) in GROUPS {
@@ -264,10 +270,12 @@ fn memory_bytes() -> Option<u64> {
 }
 
 fn version_output(tool: &Tool) -> Option<String> {
-    if tool.programs == BROWSERS {
-        return run::capture(Command::new(chromium()?).args(tool.args)).ok();
-    }
-    tool.programs.iter().find_map(|program| {
+    let programs = match tool.programs {
+        BROWSERS => vec![chromium()?],
+        CASSANDRA_JAVA => vec![cassandra_java()?],
+        names => names.iter().map(PathBuf::from).collect(),
+    };
+    programs.iter().find_map(|program| {
         let output = run::capture(Command::new(program).args(tool.args)).ok()?;
         Some(output.lines().next().unwrap_or_default().to_owned())
     })

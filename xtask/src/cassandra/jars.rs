@@ -10,9 +10,8 @@ use crate::run;
 pub const VERSION: &str = "5.0.8";
 /// The plugin's version is pinned for reproducibility.
 const COPY_GOAL: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
-/// Timeouts in milliseconds for an unresponsive repository; each file is tried three times. The first option is for Maven 3.8 and older,
-/// the second for newer versions.
-const TIMEOUT_OPTIONS: [&str; 2] = ["-Dmaven.wagon.rto=60000", "-Daether.connector.requestTimeout=60000"];
+/// The timeout in milliseconds for an unresponsive repository; each file is tried three times.
+const TIMEOUT_OPTION: &str = "-Daether.transport.http.requestTimeout=60000";
 
 /// Returns the directory that contains the JARs.
 pub fn fetch() -> Result<PathBuf> {
@@ -28,7 +27,7 @@ pub fn fetch() -> Result<PathBuf> {
     let pom = partial.join("pom.xml");
     std::fs::write(&pom, include_str!("pom.xml"))?;
     let mut maven = Command::new("mvn");
-    maven.args(["--batch-mode", "--quiet", "-Dstyle.color=never", "-DincludeScope=runtime"]).args(TIMEOUT_OPTIONS).arg("--file").arg(&pom);
+    maven.args(["--batch-mode", "--quiet", "-Dstyle.color=never", "-DincludeScope=runtime"]).arg(TIMEOUT_OPTION).arg("--file").arg(&pom);
     maven.arg(format!("-Dcassandra={VERSION}")).arg(format!("-DoutputDirectory={}", partial.display())).arg(COPY_GOAL);
     let maven = maven.stdin(Stdio::null()).output().context("Maven is missing; run `cargo xtask doctor` for install hints")?;
     if !maven.status.success() || std::fs::rename(&partial, &folder).is_err() {

@@ -83,7 +83,7 @@ pub fn address(number: u16) -> Ipv4Addr {
     Ipv4Addr::from_bits(Ipv4Addr::LOCALHOST.to_bits() + u32::from(number - 1))
 }
 
-/// Renders `nodetool.args`. `java @nodetool.args status` in the node's directory then runs `nodetool status`.
+/// Renders `nodetool.args`. `./java @nodetool.args status` in the node's directory then runs `nodetool status`.
 pub fn nodetool_arguments(jars: &Path, jmx_port: u16) -> String {
     let mut lines: Vec<String> = EXPORTS.iter().map(|package| format!("--add-exports={package}=ALL-UNNAMED")).collect();
     lines.extend(OPENS.iter().map(|package| format!("--add-opens={package}=ALL-UNNAMED")));
@@ -97,8 +97,8 @@ pub fn nodetool_arguments(jars: &Path, jmx_port: u16) -> String {
 
 impl ClusterSettings {
     /// `folder` is the node's absolute directory. It contains the configuration, which Cassandra loads from the class path.
-    pub fn command(&self, jars: &Path, folder: &Path, jmx_port: Option<u16>) -> Command {
-        let mut command = Command::new("java");
+    pub fn command(&self, java: &Path, jars: &Path, folder: &Path, jmx_port: Option<u16>) -> Command {
+        let mut command = Command::new(java);
         command.current_dir(folder).arg(format!("-javaagent:{}", jars.join("jamm-0.4.0.jar").display()));
         command.args(EXPORTS.iter().map(|package| format!("--add-exports={package}=ALL-UNNAMED")));
         command.args(OPENS.iter().map(|package| format!("--add-opens={package}=ALL-UNNAMED")));

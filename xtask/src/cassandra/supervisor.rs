@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use super::jars;
 use super::settings::{self, ClusterSettings};
 use crate::child::Child;
-use crate::ports;
+use crate::{doctor, ports};
 
 /// Three nodes take about ten seconds on two idle cores.
 const READY_TIMEOUT: Duration = Duration::from_secs(240);
@@ -76,13 +76,19 @@ impl Cassandra {
         std::fs::create_dir_all(&folder)?;
         std::fs::write(folder.join("cassandra.yaml"), self.cluster.yaml(number))?;
         std::fs::write(folder.join("logback.xml"), include_str!("logback.xml"))?;
+        let java = doctor::cassandra_java().with_context(|| doctor::missing_program("java"))?;
         // JMX has no authentication here, so only the nodes of tests offer it, on loopback.
         let jmx_port = self.cluster.quick_tables.then(ports::free).transpose()?;
         if let Some(port) = jmx_port {
             std::fs::write(folder.join("nodetool.args"), settings::nodetool_arguments(&self.jars, port))?;
+            let link = folder.join("java");
+            if link.is_symlink() {
+                std::fs::remove_file(&link)?;
+            }
+            std::os::unix::fs::symlink(&java, link)?;
         }
         let name = format!("the Cassandra node {}", settings::address(number));
-        Child::start(name, self.cluster.command(&self.jars, &folder, jmx_port), &folder.join("log"))
+        Child::start(name, self.cluster.command(&java, &self.jars, &folder, jmx_port), &folder.join("log"))
     }
 
     /// Returns `false` if a stop was requested first. All nodes are watched together, because none becomes ready without the others.

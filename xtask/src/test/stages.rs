@@ -91,8 +91,8 @@ pub struct Stage {
 const CASSANDRA: Tools = &["Java", "Maven"];
 const SERVICES: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager"];
 const SLOW: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager", "buildah", "Firefox"];
-const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "Dart", "git"];
-const SDKS: Tools = &["Python", "Java", "javac", "Maven", "Dart", "git"];
+const CLIENTS: Tools = &["Chromium", "Python", "javac", "Maven", "Go", "Dart", "git"];
+const SDKS: Tools = &["Python", "javac", "Maven", "Dart", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
 const NET: Tools = &["ip", "nft", "faketime", "Java", "Maven"];
 const PRODUCTION: Tools = &["ip", "Java", "Maven", "Python", "HAProxy", "OpenSSL", "systemd", "Prometheus"];
