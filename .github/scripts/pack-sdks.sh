@@ -4,9 +4,9 @@ set -euo pipefail
 
 usage="usage: pack-sdks.sh DIR [SDK...]
 Writes the packages of each SDK to DIR. The default is all three:
-  npm      Three tarballs; needs Node 20.19 or later, and npm
-  python   A wheel; needs Python 3.11 or later, and pip
-  kotlin   A jar; needs JDK 17 and Maven 3.8"
+  npm      Three tarballs; needs Node 26 or later, and npm
+  python   A wheel; needs Python 3.15 or later, and pip
+  kotlin   A jar; needs JDK 25 and Maven 3.10"
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 

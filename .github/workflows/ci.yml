@@ -14,7 +14,7 @@ concurrency:
   cancel-in-progress: ${{ github.ref_type != 'tag' }}
 
 env:
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   # Together these jobs run the stages of `cargo xtask test --with-services`. A test in xtask checks that.
@@ -40,9 +40,7 @@ jobs:
       CARGO_TARGET_DIR: ${{ github.workspace }}/target
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 22
+      - uses: ./.github/actions/sdk-toolchains
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
         with:
@@ -81,9 +79,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The previous release is built from history.
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 22
+      - uses: ./.github/actions/sdk-toolchains
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - run: .ci/install
@@ -128,7 +124,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: docker compose up --detach
       - name: Open every dashboard in Grafana
         working-directory: web
@@ -146,13 +142,13 @@ jobs:
         arch: [amd64, arm64]
     runs-on: ${{ matrix.arch == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     # Links against Debian 12's glibc, which is older than the runner's and is the one in the image.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component llvm-tools --no-self-update
       # Published binaries contain nothing from a cache.
       - if: github.ref_type != 'tag'
@@ -184,9 +180,7 @@ jobs:
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with:
-          node-version: 22
+      - uses: ./.github/actions/sdk-toolchains
       - run: .github/scripts/pack-sdks.sh target/packages
       # The services job tests the npm packages and the wheel, but builds the Kotlin SDK together with its parent POM.
       - name: Install the jar alone, and resolve its dependencies
