@@ -182,7 +182,7 @@ def _api_error(response: BaseHTTPResponse, body: bytes) -> ApiError:
         error = ApiError(problem["detail"], problem["code"], status, problem["temporary"], retry_after)
         error.reason = problem.get("reason")
         return error
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         # The response came from a proxy.
         temporary = status >= 500 or status == 429
         detail = f"HTTP {status}: the URL redirects; use its target" if response.get_redirect_location() else f"HTTP {status}"

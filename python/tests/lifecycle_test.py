@@ -13,7 +13,7 @@ import unittest
 import weakref
 from pathlib import Path
 from unittest import mock
-from uuid import uuid4
+from uuid import UUID, uuid4
 
 import hubbub
 from hubbub.realtime import BotKey, Password, Positions, RealtimeClient, RealtimeError
@@ -24,7 +24,7 @@ USER, ROOM = str(uuid4()), str(uuid4())
 
 def access_token(user=USER):
     parts = [{"typ": "at+jwt"}, {"aud": "hubbub", "sub": user, "login": "login", "exp": 2**40}, "signature"]
-    return ".".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") for part in parts)
+    return ".".join(base64.urlsafe_b64encode(json.dumps(part).encode(), padded=False).decode() for part in parts)
 
 
 def client_tasks():
@@ -131,6 +131,14 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         abandoned.cancel()
         async with RealtimeClient(self.url, [access_token(), abandoned].pop) as client:
             self.assertEqual((await anext(client.notices())).error.code, "token_callback")
+
+    async def test_a_cmid_is_a_uuid_of_version_7(self):
+        async with RealtimeClient(self.url, access_token) as client:
+            sending = asyncio.create_task(client.send(ROOM, "text"))
+            socket = await self.sockets.get()
+            post = json.loads(await socket.recv())["post"]
+            sending.cancel()
+            self.assertEqual(UUID(post["cmid"]).version, 7)
 
     async def test_a_message_over_a_lowered_size_limit_fails_alone(self):
         async with RealtimeClient(self.url, access_token) as client:

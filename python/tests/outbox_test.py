@@ -3,10 +3,9 @@
 import random
 import unittest
 from functools import partial
-from uuid import UUID
 
 from hubbub.realtime import RealtimeError
-from hubbub.realtime.outbox import POSTS_IN_FLIGHT_MAX, Outbox, Post, uuid7
+from hubbub.realtime.outbox import POSTS_IN_FLIGHT_MAX, Outbox, Post
 
 
 def add(outbox, room, cmid, outcomes):
@@ -75,6 +74,3 @@ class OutboxTest(unittest.TestCase):
         self.assertEqual(outbox.due(0), [sent])
         outbox.answered(sent, {"seq": 1, "ordinal": 1, "at": 0}, 0)
         self.assertEqual(outbox.due(0), [last])
-
-    def test_a_cmid_is_a_uuid_of_version_7(self):
-        self.assertEqual(UUID(uuid7()).version, 7)

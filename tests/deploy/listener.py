@@ -23,7 +23,7 @@ class Listener:
         self.proxy = proxy
         self.trust = trust
         self.token = token
-        self.device = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["device"]
+        self.device = json.loads(base64.urlsafe_b64decode(token.split(".")[1]))["device"]
         self.heads: dict[str, int] = {}
         self.texts: list[str] = []
         # For each connection that ended: "moved" by the node, "lost", or "refused" before it was ready.

@@ -8,7 +8,6 @@ import time
 import tomllib
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 ROOT = Path(__file__).resolve().parents[2]
 EXIT_SKIPPED = 77
@@ -22,8 +21,6 @@ shift 2
 exec setpriv --reuid "$user" --regid "$user" --init-groups "$@"
 """
 
-T = TypeVar("T")
-
 
 def isolated(command: list[str], variables: dict[str, str]) -> int:
     """Runs a command without a route to any other network. Everything that it starts ends with it."""
@@ -34,12 +31,12 @@ def isolated(command: list[str], variables: dict[str, str]) -> int:
     return subprocess.run([*UNSHARE, "sh", "-c", f'{network} && exec "$@"', "sh", *command], env=os.environ | variables).returncode
 
 
-def eventually(attempt: Callable[[], T], seconds: float = 120) -> T:
+def eventually[T](attempt: Callable[[], T], seconds: float = 120) -> T:
     deadline = time.monotonic() + seconds
     while True:
         try:
             return attempt()
-        except (AssertionError, OSError):
+        except AssertionError, OSError:
             if time.monotonic() > deadline:
                 raise
             time.sleep(1)  # poll: until the attempt succeeds

@@ -3,8 +3,9 @@
 import asyncio
 import json
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence, Sized
-from typing import Self, TypeVar, cast
+from typing import Self, cast
 from urllib.parse import urlencode, urlsplit
+from uuid import uuid7
 
 from ..models import Json
 from ..transport import encode_json
@@ -28,13 +29,10 @@ from .models import (
     Sent,
     Subscription,
 )
-from .outbox import uuid7
 from .reactions import reactor_page
 from .session import Session
 from .stream import StreamWriter
 from .subscriptions import Options
-
-T = TypeVar("T")
 
 REQUEST_BYTES_MAX = 65_536 - 64
 """The server closes the connection on a larger frame. The margin is for `id` and `after`."""
@@ -185,7 +183,7 @@ class RealtimeClient:
         """
         self._require_user()
         fields = {"text": text, "reply": reply, "thread": None if thread is None else {"root": thread}, "custom": custom}
-        frame = _checked_frame("post", {"room": checked_id(room, "room"), "cmid": uuid7(), **fields})
+        frame = _checked_frame("post", {"room": checked_id(room, "room"), "cmid": str(uuid7()), **fields})
         # Decoding copies `custom`, so that a retry is identical even if the caller changes it.
         return await self._session.post(json.loads(frame)["post"])
 
@@ -333,7 +331,7 @@ class RealtimeClient:
             raise RealtimeError("an anonymous client can only read; pass credentials", "unauthenticated")
 
 
-class _Stream(AsyncIterator[T]):
+class _Stream[T](AsyncIterator[T]):
     """Unlike a generator, this iterator stays usable and loses nothing when a wait for its next item is cancelled."""
 
     def __init__(self, session: Session, queue: Sized, take: Callable[[], T]) -> None:

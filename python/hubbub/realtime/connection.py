@@ -6,7 +6,7 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 
@@ -16,8 +16,6 @@ from .credentials import Authenticator
 from .errors import RealtimeError, backoff
 from .link import READY_TIMEOUT_MAX_S, READY_TIMEOUT_S, Link, open_socket
 from .models import Notice, Retrying
-
-T = TypeVar("T")
 
 LOGGER = logging.getLogger("hubbub.realtime")
 CALLS_MAX = 3
@@ -125,7 +123,7 @@ class Connection:
         if self.error:
             raise self.error
 
-    async def call(self, attempt: Callable[[Link], Awaitable[T]], is_usable: Callable[[Link | None], bool]) -> T:
+    async def call[T](self, attempt: Callable[[Link], Awaitable[T]], is_usable: Callable[[Link | None], bool]) -> T:
         """Repeat an idempotent request, across links, until it succeeds or fails permanently."""
         failures = 0
         while True:

@@ -10,15 +10,13 @@ import time
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from dataclasses import dataclass, field
-from typing import TypeVar, cast
+from typing import cast
 from uuid import UUID, uuid4
 
 from ..models import Json
 from ..transport import ApiError, Request, encode_json, send_request
 from .errors import RealtimeError
 from .resume_token import ResumeTokens
-
-T = TypeVar("T")
 
 HTTP_TIMEOUT_S = 10
 LOGIN_TIMEOUT_S = 60
@@ -208,15 +206,15 @@ async def call_token_callback(callback: TokenCallback, timeout: float) -> str:
 def _read_access_token(token: str) -> Json | None:
     """Read an access token that Hubbub issued, without verifying it. Return None for any other token."""
     try:
-        header, claims = (json.loads(base64.urlsafe_b64decode(part + "==")) for part in token.split(".")[:2])
+        header, claims = (json.loads(base64.urlsafe_b64decode(part)) for part in token.split(".")[:2])
         if header["typ"] == "at+jwt" and claims["aud"] == "hubbub" and "login" in claims:
             return {"access": token, "user": claims["sub"], "expires_in_s": claims["exp"] - time.time()}
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         pass
     return None
 
 
-def _in_thread(function: Callable[[], T]) -> Awaitable[T]:
+def _in_thread[T](function: Callable[[], T]) -> Awaitable[T]:
     """Unlike `asyncio.to_thread`, a call that hangs does not keep the process from exiting."""
     future: Future[T] = Future()
 

@@ -86,7 +86,7 @@ class Link:
         self,
         socket: ClientConnection,
         on_frame: Callable[[str, Json], None],
-        pump: Callable[["Link"], None],
+        pump: Callable[[Link], None],
         ready_timeout: float = READY_TIMEOUT_S,
     ) -> None:
         """`on_frame` gets every frame that is not a response. `pump` sends the requests that are due, once the link is ready."""

@@ -1,11 +1,8 @@
 """Pure. Posts that are not confirmed yet. Each room has one in flight at a time, which keeps their order without `prev`."""
 
-import os
-import time
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
-from uuid import UUID
 
 from ..models import Json
 from .errors import RealtimeError, backoff
@@ -13,14 +10,6 @@ from .link import encode
 from .models import Sent
 
 POSTS_IN_FLIGHT_MAX = 8
-
-
-def uuid7() -> str:
-    """Return a UUIDv7 (RFC 9562, section 5.7)."""
-    value = bytearray((time.time_ns() // 1_000_000).to_bytes(6) + os.urandom(10))
-    value[6] = value[6] & 0x0F | 0x70
-    value[8] = value[8] & 0x3F | 0x80
-    return str(UUID(bytes=bytes(value)))
 
 
 @dataclass(eq=False, slots=True)

@@ -6,15 +6,14 @@ import urllib.error
 import urllib.request
 import uuid
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 PASSWORD = "release fixture password"
 # The protocol level of the release. Below it, history shows newer event kinds as erased.
 LEVEL = 6
-T = TypeVar("T")
 
 
-def wait_for(what: str, condition: Callable[[], T], seconds: float = 120) -> T:
+def wait_for[T](what: str, condition: Callable[[], T], seconds: float = 120) -> T:
     deadline = time.monotonic() + seconds
     while not (result := condition()):
         if time.monotonic() > deadline:

@@ -21,7 +21,7 @@ async function modelFile(): Promise<string> {
   const [run, venv] = [promisify(execFile), mkdtempSync(join(tmpdir(), 'hubbub-gguf-'))];
   try {
     await run('python3', ['-m', 'venv', venv]);
-    await run(join(venv, 'bin/pip'), ['install', '--quiet', '--no-compile', 'gguf==0.19.0', 'huggingface_hub==2.8.0']);
+    await run(join(venv, 'bin/pip'), ['install', '--quiet', '--no-compile', 'gguf==0.19.0', 'huggingface_hub==2.10.0']);
     await run(join(venv, 'bin/python'), [join(import.meta.dirname, 'convert.py'), `HuggingFaceTB/${MODEL}`, path]);
   } finally {
     rmSync(venv, { recursive: true });
