@@ -15,7 +15,7 @@ import { installNpm, npmInstall } from './packages/npm';
 const TOOLS = [
   'hermes-engine-cli@0.12.0',
   '@babel/core@7.29.21',
-  '@react-native/babel-preset@0.86.3',
+  '@react-native/babel-preset@0.89.1',
   'abort-controller@3.0.0',
   'whatwg-fetch@3.6.20',
 ];
@@ -58,7 +58,9 @@ function lower(code: string): string {
   const babel = createRequire(join(tools, 'package.json'))('@babel/core') as {
     transformSync(code: string, options: object): { code: string };
   };
-  const preset = ['module:@react-native/babel-preset', { enableBabelRuntime: false, disableImportExportTransform: true, dev: false }];
+  // The preset otherwise keeps class syntax for Hermes V1, and `hermes-engine-cli` is the earlier engine.
+  const options = { unstable_transformProfile: 'default', enableBabelRuntime: false, disableImportExportTransform: true, dev: false };
+  const preset = ['module:@react-native/babel-preset', options];
   return babel.transformSync(code, { cwd: tools, filename: 'bundle.js', presets: [preset], babelrc: false, configFile: false }).code;
 }
 
