@@ -187,8 +187,8 @@ jobs:
         working-directory: target/packages
         run: |
           jar=$(basename hubbub-*.jar .jar)
-          mvn --batch-mode --quiet org.apache.maven.plugins:maven-install-plugin:3.1.4:install-file -Dfile="$jar.jar"
-          mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:get -Dartifact="hubbub:hubbub:${jar#hubbub-}"
+          mvn --batch-mode --quiet org.apache.maven.plugins:maven-install-plugin:3.2.0:install-file -Dfile="$jar.jar"
+          mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:get -Dartifact="hubbub:hubbub:${jar#hubbub-}"
       - uses: actions/upload-artifact@v7
         with:
           name: hubbub-sdks

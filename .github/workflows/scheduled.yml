@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/sdk-toolchains
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - run: cargo install --locked cargo-audit@0.22.1
+      - run: cargo install --locked cargo-audit@0.23.0
       - run: pipx install pip-audit==2.10.1
       - run: .github/scripts/advisories.sh
 

@@ -9,7 +9,7 @@ use crate::run;
 
 pub const VERSION: &str = "5.0.8";
 /// The plugin's version is pinned for reproducibility.
-const COPY_GOAL: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+const COPY_GOAL: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies";
 /// The timeout in milliseconds for an unresponsive repository; each file is tried three times.
 const TIMEOUT_OPTION: &str = "-Daether.transport.http.requestTimeout=60000";
 
