@@ -10,7 +10,7 @@ const PROGRAMS = 'web/e2e/clients/generated-programs';
 const THIS_FILE = 'web/e2e/clients/generated-builds.ts';
 const JAR = 'openapi-generator-cli.jar';
 // Every process here is short-lived, so optimising compilers cost more than they save.
-const env = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC', GOFLAGS: '-buildvcs=false -gcflags=-l', PYTHONUTF8: '1' };
+const env = { JAVA_TOOL_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC', GOFLAGS: '-buildvcs=false -gcflags=-l' };
 
 /** Resolves to the program's standard output. */
 export type Program = (args: string[], input?: string) => Promise<string>;
@@ -46,7 +46,7 @@ export async function java(): Promise<Program> {
   const cwd = await generate('java', async (directory) => {
     await linkGenerator(directory);
     await followManual('Java', directory);
-    await run('javac', [...classpath, '-encoding', 'UTF-8', 'History.java'], { cwd: directory, env });
+    await run('javac', [...classpath, 'History.java'], { cwd: directory, env });
   });
   return (args) => run('java', [...classpath, 'History', ...args], { cwd, env });
 }
