@@ -13,14 +13,14 @@ from pathlib import Path
 from machines import ROOT
 
 from . import sandbox
-from .tools import CACHE, conda_package, installed, maven_archive, run
+from .tools import CACHE, cassandra_java, conda_package, installed, maven_archive, run
 
 # Not `hubbub`, which may be an image of the developer's.
 REPOSITORY = "hubbub-test"
 TAG = "local"
 SERVER = f"{REPOSITORY}:{TAG}"
 SEAWEEDFS = "seaweedfs=4.18"
-OPENSEARCH = "org.opensearch.distribution.integ-test-zip:opensearch:2.19.3:zip"
+OPENSEARCH = "org.opensearch.distribution.integ-test-zip:opensearch:3.6.0:zip"
 ENTRY_POINTS = Path(__file__).with_name("entry-points")
 USERS = {"root": 0, "valkey": 999, "opensearch": 1000, "nonroot": 65532, "nobody": 65534}
 
@@ -93,6 +93,8 @@ def add_libraries(root: Path, *binaries: Path) -> None:
         target = root / os.path.normpath(library).lstrip("/")
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(library, target)
+    # The loader finds libraries outside its default directories, such as those of a newer GCC, only through its cache.
+    run("cp", "--parents", "/etc/ld.so.cache", root)
 
 
 def add_programs(root: Path, *names: str) -> None:
@@ -106,8 +108,8 @@ def add_directory(root: Path, path: str, owner: str) -> None:
     run("chown", "-R", f"{USERS[owner]}:{USERS[owner]}", root / path)
 
 
-def add_java(root: Path) -> None:
-    home = installed("java").resolve().parents[1]
+def add_java(root: Path, java: Path) -> None:
+    home = java.resolve().parents[1]
     # A distribution links some of the files into /etc, and some links lead nowhere.
     for source in [home / "bin/java", *home.glob("conf/**/*"), *home.glob("lib/**/*")]:
         if source.is_file() and source.name != "src.zip":
@@ -137,7 +139,7 @@ def cassandra(root: Path) -> list[str]:
     packages = re.findall(r'"((?:java|jdk)\.[\w.]+/[\w.]+)"', (launcher / "settings.rs").read_text())
     options = [f"-javaagent:/cassandra/{jars[-1].name}", *(f"--add-opens={package}=ALL-UNNAMED" for package in packages)]
     (root / "cassandra/options").write_text("\n".join(options))
-    add_java(root)
+    add_java(root, cassandra_java())
     add_programs(root, "bash")
     for script in ("cassandra", "cqlsh"):
         shutil.copy(ENTRY_POINTS / script, root / "bin")
@@ -166,7 +168,7 @@ def opensearch(root: Path) -> list[str]:
     [home] = (root / "usr/share").iterdir()
     (home.rename(home.with_name("opensearch")) / "data").mkdir()
     add_directory(root, "usr/share/opensearch", "opensearch")
-    add_java(root)
+    add_java(root, installed("java"))
     add_programs(root, "bash")
     shutil.copy(ENTRY_POINTS / "opensearch", root / "bin")
     return ["USER opensearch", 'ENTRYPOINT ["opensearch"]']

@@ -35,6 +35,16 @@ def installed(program: str) -> Path:
     return Path(path)
 
 
+def cassandra_java() -> Path:
+    """Cassandra 5 needs the security manager, which Java 24 removed. xtask/src/doctor.rs chooses the same JDK."""
+    if configured := os.environ.get("CASSANDRA_JAVA_HOME"):
+        return Path(configured, "bin/java")
+    for version in (21, 17):
+        if found := sorted(Path("/usr/lib/jvm").glob(f"java-{version}-*/bin/java")):
+            return found[0]
+    raise FileNotFoundError("Cassandra 5 needs JDK 17 or 21; run `.ci/install --all`, or set CASSANDRA_JAVA_HOME")
+
+
 def prepend_to_path(directory: Path) -> None:
     os.environ["PATH"] = f"{directory}:{os.environ['PATH']}"
 

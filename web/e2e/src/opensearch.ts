@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { mavenArchive } from './maven';
 import { freePort } from './node';
 
-const VERSION = '2.19.3';
+const VERSION = '3.6.0';
 const ARTIFACT = `org.opensearch.distribution.integ-test-zip:opensearch:${VERSION}:zip`;
 const START_MS = 240_000;
 const NOBODY = 65534;
@@ -35,7 +35,7 @@ export class OpenSearch {
       '-Xmx384m',
       '-XX:TieredStopAtLevel=1',
       '-XX:+UseSerialGC',
-      '-Djava.security.manager=allow',
+      `-javaagent:${home}/agent/opensearch-agent.jar`,
       '-Dlog4j2.disable.jmx=true',
       `-Djava.io.tmpdir=${directory}/tmp`,
       `-Dopensearch.path.home=${home}`,
