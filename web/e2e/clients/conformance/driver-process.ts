@@ -1,7 +1,6 @@
 // The suite's side of the driver protocol: runs a driver process, sends it commands and records its clients' events.
 
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import type { Message, MessageExtras } from './cluster';
 
 export type DriverEvent =
@@ -66,6 +65,7 @@ export class Driver {
   private readonly clients = new Map<string, DriverClient>();
   private readonly pending = new Map<number, (reply: Reply | Error) => void>();
   private nextId = 1;
+  private partialLine = '';
 
   constructor([program, ...args]: readonly string[], cwd?: string) {
     // Its own process group, so that `stop` also ends the children of a shell command.
@@ -75,7 +75,7 @@ export class Driver {
     // A failed write means that the process has exited, which `close` reports.
     this.child.stdin.on('error', () => {});
     this.exited = new Promise((resolve) => this.child.on('close', (code, signal) => resolve(this.fail(`exited with ${code ?? signal}`))));
-    createInterface({ input: this.child.stdout }).on('line', (line) => this.onLine(line));
+    this.child.stdout.setEncoding('utf8').on('data', (text: string) => this.onOutput(text));
   }
 
   /** Names a new client. It exists in the driver from its `start` command. */
@@ -109,6 +109,13 @@ export class Driver {
     const timer = setTimeout(() => process.kill(-this.child.pid!, 'SIGKILL'), EXIT_TIMEOUT_MS);
     await this.exited;
     clearTimeout(timer);
+  }
+
+  /** Splits at line feeds only. `node:readline` also splits at U+2028 and U+2029, which a JSON string may hold unescaped. */
+  private onOutput(text: string): void {
+    const lines = (this.partialLine + text).split('\n');
+    this.partialLine = lines.pop()!;
+    for (const line of lines) this.onLine(line);
   }
 
   private onLine(line: string): void {
