@@ -1,6 +1,5 @@
 // The conformance driver of the TypeScript SDK. It runs beside an installed `@hubbub/sdk`; see docs/integrate/conformance.md.
 
-import { createInterface } from 'node:readline';
 import { Client, RequestError, watchSignal } from '@hubbub/sdk';
 import { RoomViewer } from '@hubbub/sdk/viewer';
 
@@ -163,6 +162,13 @@ async function execute({ id, client, op, ...fields }) {
   }
 }
 
-createInterface({ input: process.stdin })
-  .on('line', (line) => void execute(JSON.parse(line)))
-  .on('close', () => process.exit());
+// `node:readline` would also split at U+2028, which a JSON string may hold unescaped.
+let partialLine = '';
+process.stdin
+  .setEncoding('utf8')
+  .on('data', (text) => {
+    const lines = (partialLine + text).split('\n');
+    partialLine = lines.pop();
+    for (const line of lines) void execute(JSON.parse(line));
+  })
+  .on('end', () => process.exit());
