@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateSigningRequestParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose,
+    KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -45,7 +45,7 @@ pub struct Credentials {
 
 impl Authority {
     pub fn generate() -> Result<Self, AuthorityError> {
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let mut params = CertificateParams::new(Vec::new())?;
         params.distinguished_name = distinguished_name("hubbub cluster");
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -109,7 +109,7 @@ pub(crate) struct CertificateRequest {
 
 impl CertificateRequest {
     pub fn generate() -> Result<Self, AuthorityError> {
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
         let pem = CertificateParams::new(Vec::new())?.serialize_request(&key)?.pem()?;
         Ok(Self { key, pem })
     }
@@ -174,6 +174,16 @@ mod tests {
         assert_eq!(parse_node_name(&node_name(NodeId(17))), Some(NodeId(17)));
         for name in ["node-17.hubbub.example", "node-.hubbub.internal", "17.hubbub.internal", "node--1.hubbub.internal"] {
             assert_eq!(parse_node_name(name), None, "{name}");
+        }
+    }
+
+    /// rcgen's default is P-384, whose handshakes take several times as long.
+    #[test]
+    fn keys_use_p256() {
+        let authority = Authority::generate().unwrap();
+        let node_key = KeyPair::try_from(&authority.issue(NodeId(1)).unwrap().key).unwrap();
+        for key in [KeyPair::from_pem(&authority.key_pem()).unwrap(), node_key] {
+            assert_eq!(key.algorithm(), &PKCS_ECDSA_P256_SHA256);
         }
     }
 

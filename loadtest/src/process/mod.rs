@@ -398,13 +398,14 @@ pub(crate) async fn output(command: Command) -> anyhow::Result<String> {
     Ok(String::from_utf8(output.stdout)?.trim().to_owned())
 }
 
-/// Writes a self-signed ECDSA certificate for `name` to `folder`. Returns the paths of the certificate and of its key.
+/// Writes a self-signed P-256 certificate for `name` to `folder`. Returns the paths of the certificate and of its key.
 pub(crate) fn write_certificate(folder: &Path, name: &str) -> anyhow::Result<(PathBuf, PathBuf)> {
-    let generated = rcgen::generate_simple_self_signed([name.to_owned()])?;
+    let key_pair = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
+    let signed = rcgen::CertificateParams::new([name.to_owned()])?.self_signed(&key_pair)?;
     // `deploy/proxy/nginx.conf` expects these names.
     let certificate = folder.join("fullchain.pem");
     let key = folder.join("privkey.pem");
-    fs::write(&certificate, generated.cert.pem())?;
-    fs::write(&key, generated.signing_key.serialize_pem())?;
+    fs::write(&certificate, signed.pem())?;
+    fs::write(&key, key_pair.serialize_pem())?;
     Ok((certificate, key))
 }

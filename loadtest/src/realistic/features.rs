@@ -84,7 +84,8 @@ impl Features<'_> {
 
     async fn subscribe_users(&self) -> Result<()> {
         // The server derives a new key for every push, so sharing one subscription key saves it no work.
-        let public_key = URL_SAFE_NO_PAD.encode(rcgen::KeyPair::generate()?.public_key_raw());
+        let key_pair = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
+        let public_key = URL_SAFE_NO_PAD.encode(key_pair.public_key_raw());
         let keys = &json!({ "p256dh": public_key, "auth": URL_SAFE_NO_PAD.encode(rand::random::<[u8; 16]>()) });
         let offline = self.dataset.offline.iter().map(|user| (user, self.receiver.push_url(&user.name)));
         // Online users get pushes once their attention lapses, which must not make up for missing pushes to offline users.
