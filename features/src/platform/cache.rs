@@ -21,7 +21,6 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::load_once::load_once;
 use crate::{Host, now_ms};
 
 /// The delay after a failed reload starts at the reload period divided by this, and doubles up to the period.
@@ -209,9 +208,8 @@ impl<S: Source> Cache<S> {
                 changed_parts: Mutex::default(),
             }))
         };
-        let entries = self.entries.entries();
         let erasures = self.erasures.load(Ordering::SeqCst);
-        let entry = load_once(&*entries, key, load).await?;
+        let entry = self.entries.get_or_insert_async(&key, load).await?;
         self.evict_if_erased_since(key, erasures);
         Ok(entry.value.load_full())
     }

@@ -12,7 +12,6 @@ pub(crate) mod forward;
 pub(crate) mod host;
 pub mod jobs;
 pub mod lifecycle;
-mod load_once;
 pub mod outbound;
 pub(crate) mod quota;
 pub(crate) mod retry;

@@ -108,14 +108,7 @@ impl<K: Eq + Hash, V: Clone> Cache<K, V> {
         if let Some(value) = self.get(key) {
             return Ok(value);
         }
-        let entries = self.entries();
-        let placeholder = match entries.get_value_or_guard_async(key).await {
-            Ok(value) => return Ok(value),
-            Err(placeholder) => placeholder,
-        };
-        let value = load.await?;
-        let _ = placeholder.insert(value.clone());
-        Ok(value)
+        self.entries().get_or_insert_async(key, load).await
     }
 
     /// The current table. The budget may replace it with an empty one, so it must not be kept.
