@@ -98,10 +98,10 @@ mod tests {
 
     #[tokio::test]
     async fn cpu_time_is_not_rounded_to_seconds() {
-        let before = metrics::cpu_seconds();
+        let before = hubbub_telemetry::cpu::process_time().as_secs_f64();
         let (_, page) = get_path(&port(), "/metrics").await;
         let value = page.lines().find_map(|line| line.strip_prefix("process_cpu_seconds_total ")).unwrap();
-        assert!((before..=metrics::cpu_seconds()).contains(&value.parse::<f64>().unwrap()), "{value}");
+        assert!((before..=hubbub_telemetry::cpu::process_time().as_secs_f64()).contains(&value.parse::<f64>().unwrap()), "{value}");
     }
 
     #[tokio::test]

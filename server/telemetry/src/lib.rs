@@ -1,5 +1,7 @@
 //! Logs, metrics, traces and health probes. Imports no other layer of the server.
 
+mod cgroup;
+pub mod cpu;
 mod exposition;
 pub mod health;
 mod histograms;

@@ -1,7 +1,8 @@
 //! Reads this process's memory limit and usage from the operating system.
 
 use std::fs::read_to_string;
-use std::path::{Path, PathBuf};
+
+use crate::cgroup::{self, Cgroup};
 
 /// Returns the minimum of the machine's memory and the limits of the process's cgroups, or `None` if they cannot be read.
 pub fn limit_bytes() -> Option<u64> {
@@ -9,8 +10,11 @@ pub fn limit_bytes() -> Option<u64> {
         let output = std::process::Command::new("/usr/sbin/sysctl").args(["-n", "hw.memsize"]).output().ok()?;
         return parse_limit(&String::from_utf8_lossy(&output.stdout));
     }
-    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let cgroup_limits = limit_files(&groups).into_iter().filter_map(|file| parse_limit(&read_to_string(file).ok()?));
+    let limit_files = cgroup::of_this_process("memory").into_iter().map(|cgroup| match cgroup {
+        Cgroup::V1(path) => path.join("memory.limit_in_bytes"),
+        Cgroup::V2(path) => path.join("memory.max"),
+    });
+    let cgroup_limits = limit_files.filter_map(|file| parse_limit(&read_to_string(file).ok()?));
     let machine_limit = read_to_string("/proc/meminfo").ok().and_then(|text| parse_total(&text));
     cgroup_limits.chain(machine_limit).min()
 }
@@ -28,26 +32,6 @@ pub fn used_bytes() -> Option<u64> {
 pub fn allocated_bytes() -> Option<u64> {
     tikv_jemalloc_ctl::epoch::advance().ok()?;
     Some(tikv_jemalloc_ctl::stats::allocated::read().ok()? as u64).filter(|bytes| *bytes > 0)
-}
-
-/// Returns the files that may hold a limit, for every cgroup from the process's own up to the root.
-fn limit_files(groups: &str) -> Vec<PathBuf> {
-    let files_under = |root: &str, path: &str, name: &str| -> Vec<PathBuf> {
-        let inside = Path::new(path.trim_start_matches('/'));
-        inside.ancestors().map(|group| Path::new(root).join(group).join(name)).collect()
-    };
-    let mut files = Vec::new();
-    for line in groups.lines() {
-        let mut fields = line.splitn(3, ':').skip(1);
-        match (fields.next(), fields.next()) {
-            (Some(""), Some(path)) => files.extend(files_under("/sys/fs/cgroup", path, "memory.max")),
-            (Some(kinds), Some(path)) if kinds.split(',').any(|kind| kind == "memory") => {
-                files.extend(files_under("/sys/fs/cgroup/memory", path, "memory.limit_in_bytes"));
-            }
-            _ => {}
-        }
-    }
-    files
 }
 
 /// "max" and very large numbers mean that there is no limit.
@@ -71,20 +55,6 @@ fn anonymous_pages(statm: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn limit_files_cover_every_ancestor_cgroup() {
-        let files = |groups| limit_files(groups).iter().map(|file| file.display().to_string()).collect::<Vec<_>>();
-        assert_eq!(
-            files("0::/kube/pod7\n"),
-            ["/sys/fs/cgroup/kube/pod7/memory.max", "/sys/fs/cgroup/kube/memory.max", "/sys/fs/cgroup/memory.max"]
-        );
-        assert_eq!(files("0::/\n"), ["/sys/fs/cgroup/memory.max"]);
-        assert_eq!(
-            files("5:cpu,cpuacct:/x\n4:memory:/x\n"),
-            ["/sys/fs/cgroup/memory/x/memory.limit_in_bytes", "/sys/fs/cgroup/memory/memory.limit_in_bytes"]
-        );
-    }
 
     #[test]
     fn unlimited_values_parse_as_none() {

@@ -7,13 +7,12 @@ use metrics::{gauge, histogram};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use metrics_process::Collector;
 use parking_lot::Mutex;
-use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::exposition::set_value;
 use super::histograms::{Histograms, SplitRecorder};
-use super::{VERSION, sums};
+use super::{VERSION, cpu, sums};
 
 static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
 static HISTOGRAMS: Histograms = Histograms::new();
@@ -55,18 +54,13 @@ pub fn page(handle: &PrometheusHandle) -> String {
     let mut page = handle.render();
     page.push_str(&HISTOGRAMS.to_string());
     // The recorder's counters are integers, and whole seconds would turn a CPU chart into steps.
-    set_value(&mut page, "process_cpu_seconds_total", cpu_seconds());
+    set_value(&mut page, "process_cpu_seconds_total", cpu::process_time().as_secs_f64());
     page
 }
 
 /// Returns the current values, each summed over its labels.
 pub fn current_values(handle: &PrometheusHandle, names: &[String]) -> Vec<(String, f64)> {
     sums(&page(handle), names)
-}
-
-pub fn cpu_seconds() -> f64 {
-    let time = clock_gettime(ClockId::ProcessCPUTime);
-    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
 /// Measures the runtime's timer delay, which reveals work that blocks its threads. Runs until it is dropped.

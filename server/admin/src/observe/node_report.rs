@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use actors::now_ms;
 use hubbub_telemetry::health::Health;
-use hubbub_telemetry::{by_label, metrics, sums};
+use hubbub_telemetry::{by_label, cpu, metrics, sums};
 use metrics_exporter_prometheus::PrometheusHandle;
 use parking_lot::Mutex;
 use schema::rest::{Backlog, BacklogKind, LoadSample, NodeHealth};
@@ -101,7 +101,7 @@ fn totals(page: &str, at: u64) -> LoadSample {
         messages: messages as u64,
         deliveries: deliveries as u64,
         delivery_us: (delivery_s * 1e6) as u64,
-        cpu_ms: (metrics::cpu_seconds() * 1e3) as u64,
+        cpu_ms: cpu::process_time().as_millis() as u64,
         memory_bytes: memory as u64,
     }
 }
