@@ -8,6 +8,7 @@ pub(crate) mod addresses;
 mod budget;
 mod certificates;
 mod coalesce;
+mod cpu_use;
 pub mod decode;
 mod deliveries;
 pub mod fallback;

@@ -1,44 +1,32 @@
-//! Measures how busy an I/O worker's core is, and derives from that how long its reads and writes wait.
-//!
-//! A node has one worker and one runtime thread per core, so their busy times add up. Both are wall-clock times, which include waiting for
-//! the CPU, so the rule also holds under a CPU limit or beside other processes.
+//! Derives from the load of an I/O worker's core how long its reads and writes wait.
 
 use std::time::Duration;
 
 use hubbub_config::limits::Limits;
 use schema::timing::Batching;
-use tokio::runtime::RuntimeMetrics;
 
-/// The runtime's work counts up to this multiple of the worker's own. More than that, such as an import, is not caused by the worker's
-/// traffic, and delaying that traffic would save nothing.
-const RUNTIME_PER_WORKER_MAX: u64 = 4;
+use crate::cpu_use::CpuMeter;
+
 /// The longest that output waits for more output to the same connection, unless `limits.tick_ms` is lower.
 const WRITE_DELAY_MAX_MS: u32 = 150;
 /// A shorter wait would gather nothing, and the poll's timeout is in milliseconds.
 pub(crate) const WRITE_DELAY_MIN_US: u64 = 2_000;
 
-#[derive(Clone)]
-pub(crate) enum LoadSource {
-    /// The worker's busy time, and that of the runtime if there is one.
-    Measured(Option<RuntimeMetrics>),
-    Full,
+/// The time that an event took to reach the worker shortens its write delay by at most this much. The rest keeps writes batched on a late
+/// node, and if the owner's clock is behind.
+pub(crate) fn absorbed_age_us(write_delay_us: u64) -> u64 {
+    write_delay_us * 60 / 100
 }
 
-impl LoadSource {
-    /// The mean busy time of the runtime's threads.
-    fn runtime_busy(&self) -> Duration {
-        let Self::Measured(Some(runtime)) = self else { return Duration::ZERO };
-        let threads = runtime.num_workers();
-        let total: Duration = (0..threads).map(|thread| runtime.worker_total_busy_duration(thread)).sum();
-        total / threads as u32
-    }
+#[derive(Clone)]
+pub(crate) enum LoadSource {
+    Measured(CpuMeter),
+    Full,
 }
 
 pub(crate) struct Load {
     batching: Batching,
     source: LoadSource,
-    /// The runtime's busy time at the last measurement.
-    runtime_busy: Duration,
     /// The worker's busy time since the last measurement.
     worker_busy: Duration,
     read_window_max_us: u64,
@@ -49,7 +37,6 @@ impl Load {
     pub fn new(limits: &Limits, source: LoadSource) -> Self {
         Self {
             batching: if matches!(source, LoadSource::Full) { Batching::FULL } else { Batching::default() },
-            runtime_busy: source.runtime_busy(),
             source,
             worker_busy: Duration::ZERO,
             read_window_max_us: limits.read_window_us.into(),
@@ -64,15 +51,8 @@ impl Load {
 
     /// Must be called before each iteration, so that the first one after a pause does not wait.
     pub fn update(&mut self, now_us: u64) {
-        if matches!(self.source, LoadSource::Full) {
-            return;
-        }
-        self.batching.update(now_us, || {
-            let worker_us = std::mem::take(&mut self.worker_busy).as_micros() as u64;
-            let total = self.source.runtime_busy();
-            let runtime_us = total.saturating_sub(std::mem::replace(&mut self.runtime_busy, total)).as_micros() as u64;
-            worker_us + runtime_us.min(worker_us * RUNTIME_PER_WORKER_MAX)
-        });
+        let LoadSource::Measured(meter) = &mut self.source else { return };
+        self.batching.update(now_us, || meter.take_busy_time(std::mem::take(&mut self.worker_busy)).as_micros() as u64);
     }
 
     /// The longest window halved a whole number of times, so that workers under similar loads read together.
@@ -91,9 +71,11 @@ impl Load {
         self.batching.scale(self.write_delay_max_us).max(delay_min_us)
     }
 
-    /// How late a write is that has been held for this long. A node refuses posts only once batching has no more to give.
-    pub fn lateness(&self, held_us: u64) -> Duration {
-        Duration::from_micros(held_us.saturating_sub(self.write_delay_max_us))
+    /// How much later the output is than at the longest write delay, given the ages of the oldest queued command and the oldest held write.
+    /// A node refuses posts only once batching has no more to give, so a queue does not count while that delay can absorb it.
+    pub fn lateness(&self, queued: Duration, held: Duration) -> Duration {
+        let absorbed = Duration::from_micros(absorbed_age_us(self.write_delay_max_us));
+        queued.saturating_sub(absorbed) + held.saturating_sub(Duration::from_micros(self.write_delay_max_us))
     }
 }
 
@@ -101,8 +83,16 @@ impl Load {
 mod tests {
     use super::*;
 
+    fn measured() -> LoadSource {
+        LoadSource::Measured(CpuMeter::new(1, Default::default()))
+    }
+
+    fn lateness_ms(load: &Load, queued_ms: u64, held_ms: u64) -> u128 {
+        load.lateness(Duration::from_millis(queued_ms), Duration::from_millis(held_ms)).as_millis()
+    }
+
     fn under_load(limits: &Limits, busy_percent: u64) -> (u64, u64) {
-        let mut load = Load::new(limits, LoadSource::Measured(None));
+        let mut load = Load::new(limits, measured());
         for step in 1..=20_000 {
             load.record(Duration::from_micros(busy_percent));
             load.update(step * 100);
@@ -121,11 +111,12 @@ mod tests {
 
     #[test]
     fn a_sudden_backlog_is_batched_before_it_counts_as_late() {
-        let load = Load::new(&Limits::default(), LoadSource::Measured(None));
+        let load = Load::new(&Limits::default(), measured());
         assert_eq!([false, true].map(|is_behind| load.write_delay_us(is_behind)), [0, WRITE_DELAY_MIN_US]);
-        assert_eq!([140_000, 180_000].map(|held_us| load.lateness(held_us).as_millis()), [0, 30]);
+        assert_eq!([lateness_ms(&load, 0, 140), lateness_ms(&load, 0, 180)], [0, 30]);
+        assert_eq!([lateness_ms(&load, 80, 150), lateness_ms(&load, 120, 60), lateness_ms(&load, 120, 180)], [0, 30, 60]);
 
-        let unbatched = Load::new(&Limits { tick_ms: 0, ..Limits::default() }, LoadSource::Measured(None));
-        assert_eq!(unbatched.write_delay_us(true), 0);
+        let unbatched = Load::new(&Limits { tick_ms: 0, ..Limits::default() }, measured());
+        assert_eq!((unbatched.write_delay_us(true), lateness_ms(&unbatched, 120, 0)), (0, 120));
     }
 }

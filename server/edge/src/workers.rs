@@ -13,14 +13,15 @@ use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use axum::http::HeaderMap;
 use bytes::Bytes;
 use hubbub_config::limits::Limits;
+use hubbub_telemetry::cpu::Quota;
 use hubbub_telemetry::logs::RequestId;
 use mio::Poll;
 use parking_lot::Mutex;
 use schema::wire::Format;
-use tokio::runtime::Handle;
 
 use super::WorkerEventSink;
 use super::addresses::{AddressPermit, Addresses, SocketKind};
+use super::cpu_use::CpuMeter;
 use super::load::LoadSource;
 use super::signal_limit::SignalLimit;
 use super::tls::Session;
@@ -104,7 +105,7 @@ pub struct IoWorkers {
 impl IoWorkers {
     /// Prepares `count` workers, normally one per core.
     pub fn prepare(limits: &Limits, count: u16) -> io::Result<Prepared> {
-        let load = LoadSource::Measured(Handle::try_current().ok().map(|runtime| runtime.metrics()));
+        let load = LoadSource::Measured(CpuMeter::new(count.max(1), Quota::of_this_process()));
         let mut prepared = Prepared { load, limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;

@@ -34,7 +34,7 @@ impl IoWorker {
             }
         }
         let queued = self.backlog.since.map_or(Duration::ZERO, |since| since.elapsed());
-        let held_us = self.held.oldest_us().map_or(0, |since_us| self.now_us - since_us);
-        self.commands.set_delay(if self.backlog.is_behind() { queued + self.load.lateness(held_us) } else { Duration::ZERO });
+        let held = self.held.oldest_us().map_or(Duration::ZERO, |since_us| Duration::from_micros(self.now_us - since_us));
+        self.commands.set_delay(if self.backlog.is_behind() { self.load.lateness(queued, held) } else { Duration::ZERO });
     }
 }

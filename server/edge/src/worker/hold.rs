@@ -7,7 +7,7 @@ use super::IoWorker;
 use super::batch::{FrameBatch, Kind};
 use super::deliver::{is_tls_flushed, is_transient, transmit};
 use crate::deliveries::Deliveries;
-use crate::load::WRITE_DELAY_MIN_US;
+use crate::load::{WRITE_DELAY_MIN_US, absorbed_age_us};
 use crate::outbox::{Chunk, Class};
 use crate::slab::Phase;
 
@@ -15,9 +15,6 @@ use crate::slab::Phase;
 const HOLDS_PER_WRITE: usize = 8;
 /// The worker sleeps for at least this fraction of the delay, so that each wake-up has many writes to make.
 const WAKEUPS_PER_DELAY: u64 = 16;
-/// The time that an event took to reach the worker shortens its wait by at most this much. The rest keeps writes batched on a late node,
-/// and if the owner's clock is behind.
-const AGE_PERCENT_MAX: u64 = 60;
 /// What a connection holds is at most this fraction of its outbox, to which the bytes move if the kernel refuses them.
 const OUTBOX_SHARE: usize = 4;
 
@@ -45,7 +42,7 @@ impl IoWorker {
         }
         let deliveries = batches.clone().map(|batch| batch.deliveries).fold(Deliveries::NONE, Deliveries::merge);
         let age_us = self.wall_ms.saturating_sub(deliveries.accepted_ms).saturating_mul(1_000);
-        let since_us = self.now_us.saturating_sub(age_us.min(self.write_delay_us * AGE_PERCENT_MAX / 100));
+        let since_us = self.now_us.saturating_sub(age_us.min(absorbed_age_us(self.write_delay_us)));
         let buffer = self.held.buffer(index, since_us, deliveries);
         for batch in batches {
             buffer.extend_from_slice(batch.bytes(entry.format, entry.level));
