@@ -1,4 +1,5 @@
-//! Reports the tables' memory to the budget, and flushes a memtable early if the budget requires it. Runs on the writer thread.
+//! Reports the tables' memory to the budget, flushes a memtable early if the budget requires it, and frees old memtables. Runs on the
+//! writer thread.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,17 +26,24 @@ pub(crate) struct TableMemory {
     checked_at: Option<Instant>,
 }
 
+/// fjall does not export the type.
+type Memtable = Arc<dyn Send + Sync>;
+
+/// Holds a keyspace's newest two memtables, so that fjall is not their last owner. It would free one on a low-priority thread, under a lock
+/// that every read and write needs. On a busy core, that stops the store for hundreds of milliseconds.
 struct Memtables {
     keyspace: Keyspace,
     active_id: u64,
+    active: Memtable,
     active_bytes: u64,
+    previous: Option<Memtable>,
     previous_bytes: u64,
 }
 
 impl TableMemory {
     pub fn new(tables: Tables) -> Self {
         let keyspaces = [tables.journal.clone(), tables.records.clone()];
-        let keyspaces = keyspaces.map(|keyspace| Memtables { keyspace, active_id: 0, active_bytes: 0, previous_bytes: 0 });
+        let keyspaces = keyspaces.map(Memtables::new);
         Self { tables, keyspaces, memtables: Share::new(Kind::Memtables), cache: Share::new(Kind::StoreCache), checked_at: None }
     }
 
@@ -67,12 +75,53 @@ impl TableMemory {
 }
 
 impl Memtables {
+    fn new(keyspace: Keyspace) -> Self {
+        let active = keyspace.tree.active_memtable();
+        Self { keyspace, active_id: active.id(), active, active_bytes: 0, previous: None, previous_bytes: 0 }
+    }
+
     fn measure(&mut self) {
         let active = self.keyspace.tree.active_memtable();
         if active.id() != self.active_id {
             self.active_id = active.id();
             self.previous_bytes = self.active_bytes;
+            let sealed = std::mem::replace(&mut self.active, active.clone());
+            if let Some(released) = self.previous.replace(sealed) {
+                // If no thread can be started, this one frees the memtable.
+                let _ = std::thread::Builder::new().name("store-free".into()).spawn(move || drop(released));
+            }
         }
         self.active_bytes = active.size();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flushed_memtable_is_freed_after_fjall_has_released_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let db = fjall::Database::builder(directory.path()).open().unwrap();
+        let keyspace = db.keyspace("records", Default::default).unwrap();
+        let mut memtables = Memtables::new(keyspace.clone());
+        let first = Arc::downgrade(&keyspace.tree.active_memtable());
+        let flush = || {
+            keyspace.insert("key", "value").unwrap();
+            keyspace.rotate_memtable_and_wait().unwrap();
+        };
+
+        flush();
+        memtables.measure();
+        keyspace.insert("other key", "value").unwrap();
+        flush();
+        assert_eq!(first.strong_count(), 1, "fjall has released the memtable without freeing it");
+
+        memtables.measure();
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while first.strong_count() > 0 {
+            assert!(Instant::now() < deadline, "the memtable was never freed");
+            std::thread::sleep(Duration::from_millis(1));
+        }
     }
 }
