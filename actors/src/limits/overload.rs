@@ -14,7 +14,12 @@ pub(crate) const PRESSURE_EXTREME: f32 = 3.0;
 /// Pressure has lasted if it was seen for this long, without a longer gap than `GAP_MS`.
 const LASTING_MS: u64 = 200;
 const GAP_MS: u64 = 100;
-/// How long the node then counts as overloaded.
+/// The first refusal of a room that is no busier than the others waits this long instead. A refused request is retried after half a second
+/// or more, so a shorter slowdown, such as a flush or a busy neighbour on the host, delays it less than a refusal would.
+const SLOWDOWN_MS: u64 = 1_000;
+/// Pressure that returns within this time of a refusal belongs to the same overload. It exceeds the longest retry delay.
+const RELAPSE_MS: u64 = 3_000;
+/// How long the node counts as overloaded after pressure has lasted.
 const HOLD_MS: u64 = 1_000;
 /// Committing a request costs about as much as this many deliveries.
 const COMMIT_COST: u64 = 8;
@@ -48,6 +53,8 @@ pub struct Overload {
     /// Requests may be refused before this time.
     serious_until_ms: u64,
     until_ms: u64,
+    /// `RELAPSE_MS` after the last refusal.
+    relapse_until_ms: u64,
     halved_at_ms: u64,
     rooms: Demand,
     tenants: Demand,
@@ -89,9 +96,12 @@ impl Overload {
         if pressure >= threshold.min(THRESHOLD_MIN) {
             self.until_ms = now_ms + HOLD_MS;
         }
-        if pressure < threshold {
+        let may_be_slowdown = now_ms < first_ms + SLOWDOWN_MS && now_ms >= self.relapse_until_ms;
+        let is_absorbed = may_be_slowdown && weight > THRESHOLD_MIN && pressure < PRESSURE_EXTREME && request.cpu_pressure < 1.0;
+        if pressure < threshold || is_absorbed {
             return Ok(());
         }
+        self.relapse_until_ms = now_ms + RELAPSE_MS;
         Err((RETRY_MIN_MS * (1.0 + fraction(request.room, !now_ms))) as u32)
     }
 }
@@ -153,13 +163,18 @@ mod tests {
     }
 
     #[test]
-    fn bursts_are_absorbed_and_lasting_pressure_is_refused() {
+    fn a_short_slowdown_is_absorbed_and_lasting_pressure_is_refused() {
         let (mut overload, even) = (Overload::default(), |n| request(n % 100, 1));
-        assert!(offer(&mut overload, 2.0, 0..150, even).is_empty());
-        assert!(offer(&mut overload, 2.0, 300..450, even).is_empty(), "the gap ended the first burst");
-        let refused = offer(&mut overload, 2.0, 450..700, even);
-        assert_eq!((refused[0].0, refused.len()), (300 + LASTING_MS, 2_000));
-        assert!(offer(&mut overload, 0.3, 700..800, even).is_empty(), "refusals end with the pressure");
+        assert!(offer(&mut overload, 2.0, 0..700, even).is_empty());
+        assert!(overload.until_ms() > 700, "deferred work gives way meanwhile");
+        assert!(offer(&mut overload, 2.0, 850..1_550, even).is_empty(), "the gap ended the first slowdown");
+        let refused = offer(&mut overload, 2.0, 1_550..2_050, even);
+        assert_eq!((refused[0].0, refused.len()), (850 + SLOWDOWN_MS, 2_000));
+        assert!(offer(&mut overload, 0.3, 2_050..2_150, even).is_empty(), "refusals end with the pressure");
+
+        let refused = offer(&mut overload, 2.0, 3_500..3_800, even);
+        assert_eq!(refused[0].0, 3_500 + LASTING_MS, "the retries have brought the overload back");
+        assert!(offer(&mut overload, 2.0, 7_000..7_700, even).is_empty());
     }
 
     #[test]
@@ -196,6 +211,7 @@ mod tests {
     fn only_the_busy_room_is_refused() {
         let refused = offer(&mut Overload::default(), 0.7, 0..2_000, |n| request(if n % 10 == 0 { n % 70 + 1 } else { 0 }, 1));
         assert!(refused.len() > 15_000 && refused.iter().all(|(_, refused)| refused.room == request(0, 1).room));
+        assert_eq!(refused[0].0, LASTING_MS, "the other rooms do not wait for a slowdown to pass");
     }
 
     #[test]
