@@ -49,7 +49,16 @@ pub(crate) fn start_server(program: &Path, configuration: &str, folder: &Path, c
     std::fs::write(&file, configuration.replace("PORT", &address.port().to_string()))?;
     let mut command = Command::new(program);
     command.arg("--config").arg(file);
+    // Go then logs a line for each garbage collection.
+    command.env("GODEBUG", "gctrace=1");
     Ok((Server::start(command, folder, cpus, address, version(program))?, address))
+}
+
+/// The garbage collections of the first node so far. `None` if the server is Hubbub.
+pub(super) fn collections(server: &Server) -> Result<Option<u64>, Error> {
+    let Server::Peer { log, .. } = server else { return Ok(None) };
+    let lines = std::fs::read_to_string(log)?;
+    Ok(Some(lines.lines().filter(|line| line.starts_with("gc ")).count() as u64))
 }
 
 fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error> {

@@ -1,21 +1,32 @@
-//! Pure. The schedule of an open-loop round: Poisson arrivals that cycle through the rooms in a shuffled order.
+//! Pure. The schedules of open-loop rounds, whose posts arrive as a Poisson process. The same arguments give the same schedule.
 
 use std::time::Duration;
 
 use crate::counting::Arrival;
 use crate::plan::Random;
 
-/// The same arguments give the same schedule.
+/// The rooms take turns in a shuffled order, so each gets the same number of posts.
 pub(crate) fn poisson(seed: u64, rooms: usize, posts_per_second: f64, posts: usize) -> Vec<Arrival> {
     let mut random = Random::of(seed, 0);
     let mut order: Vec<usize> = (0..rooms).collect();
     random.shuffle(&mut order);
+    arrivals(random, order.into_iter().cycle().take(posts), posts_per_second)
+}
+
+/// Each post goes to a random room, so the rooms are independent of each other. If they took turns, a room's posts would be evenly spaced,
+/// and a server that batches writes could fail at one rate and hold a higher one.
+pub(crate) fn independent(seed: u64, rooms: usize, posts_per_second: f64, posts: usize) -> Vec<Arrival> {
+    let mut choice = Random::of(seed, 1);
+    arrivals(Random::of(seed, 0), (0..posts).map(|_| choice.between(0, rooms as u32 - 1) as usize), posts_per_second)
+}
+
+fn arrivals(mut random: Random, rooms: impl Iterator<Item = usize>, posts_per_second: f64) -> Vec<Arrival> {
     let mut seconds = 0.0;
     let arrival = |room| {
         seconds += random.exponential() / posts_per_second;
         Arrival { at: Duration::from_secs_f64(seconds), room }
     };
-    order.into_iter().cycle().take(posts).map(arrival).collect()
+    rooms.map(arrival).collect()
 }
 
 #[cfg(test)]
@@ -39,6 +50,14 @@ mod tests {
             rooms.sort_unstable();
             assert_eq!(rooms, (0..50).collect::<Vec<_>>());
         }
+    }
+
+    #[test]
+    fn an_independent_rooms_own_gaps_are_exponential() {
+        let schedule = independent(1, 10, 1000.0, 50_000);
+        let own: Vec<_> = schedule.iter().filter(|arrival| arrival.room == 9).collect();
+        let short = own.windows(2).filter(|pair| pair[1].at - pair[0].at < Duration::from_millis(10)).count();
+        assert!((short as f64 / 5_000.0 - 0.632).abs() < 0.03, "{short} of {}", own.len());
     }
 
     #[test]

@@ -6,10 +6,11 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::counting::adapter::Adapter;
-use crate::counting::{Clients, Counts, IN_FLIGHT_MAX, Policy, WINDOW, now_us};
+use crate::counting::{Arrival, Clients, Counts, IN_FLIGHT_MAX, Policy, WINDOW, now_us};
 use crate::peers::{Layout, schedule};
 
 pub(super) const SLICE_US: u64 = 250_000;
+const WARM_UP_SECONDS: f64 = 2.0;
 /// Up to this rate, a timer sends each post on time. Above it, the timer would cost more than it adds to the precision.
 const EXACT_RATE_MAX: f64 = 10_000.0;
 
@@ -29,11 +30,28 @@ impl Generator {
         Ok(Self { clients, behind: 0 })
     }
 
+    /// Posts once to each room, because the first post of a room loads it.
+    pub fn warm_up(&mut self) -> Result<()> {
+        let rooms = self.clients.ledger.rooms.len();
+        let rate = rooms as f64 / WARM_UP_SECONDS;
+        self.play(&schedule::poisson(0, rooms, rate, rooms), rate, WARM_UP_SECONDS, |_| false)?;
+        self.finish().map(drop)
+    }
+
     /// Offers posts for `seconds`, or until `should_stop` holds for a slice of that time. Returns what happened in each slice. Posts may
     /// still be pending afterwards.
-    pub fn offer(&mut self, rate: f64, seconds: f64, mut should_stop: impl FnMut(&Counts) -> bool) -> Result<Vec<Counts>> {
-        let schedule = schedule::poisson(rate as u64, self.clients.ledger.rooms.len(), rate, (rate * seconds) as usize);
-        let mut pending = schedule.as_slice();
+    pub fn offer(&mut self, rate: f64, seconds: f64, should_stop: impl FnMut(&Counts) -> bool) -> Result<Vec<Counts>> {
+        let schedule = schedule::independent(rate as u64, self.clients.ledger.rooms.len(), rate, (rate * seconds) as usize);
+        self.play(&schedule, rate, seconds, should_stop)
+    }
+
+    fn play(
+        &mut self,
+        mut pending: &[Arrival],
+        rate: f64,
+        seconds: f64,
+        mut should_stop: impl FnMut(&Counts) -> bool,
+    ) -> Result<Vec<Counts>> {
         let duration_us = (seconds * 1e6) as u64;
         let start_us = now_us();
         let elapsed = || Duration::from_micros(now_us() - start_us);

@@ -2,6 +2,7 @@
 //!
 //! The run fails unless every member of each room receives exactly the acknowledged posts, in order.
 
+mod collections;
 mod generator;
 mod phases;
 mod report;
@@ -28,7 +29,6 @@ use crate::process::{ConfigOverride, parse_override};
 const FIRST_DELIVERY_RATE: f64 = 20_000.0;
 const PROBE_SECONDS: f64 = 1.5;
 const PROBE_RESOLUTION: f64 = 1.2;
-const WARM_UP_SECONDS: f64 = 2.0;
 /// The text of a post has four digits for its room.
 const ROOMS_MAX: usize = 9_999;
 
@@ -59,7 +59,7 @@ pub struct Options {
     /// Searches for each capacity; the result is their median
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub runs: usize,
-    /// How long a rate must hold
+    /// How long a rate must hold; Centrifugo's steps also cover two garbage collections
     #[arg(long, value_name = "SECONDS", default_value_t = 30.0)]
     pub step_seconds: f64,
     /// A search ends when a rate that held and one that failed are this close
@@ -146,9 +146,7 @@ pub fn run(options: &Options, processors: usize) -> Result<Report> {
 }
 
 fn measure(options: &Options, side: Side, shape: Shape, target: &mut Target) -> Result<Run> {
-    // The first post of a room loads it.
-    target.generator.offer(target.layout.rooms as f64 / WARM_UP_SECONDS, WARM_UP_SECONDS, |_| false)?;
-    target.generator.finish()?;
+    target.generator.warm_up()?;
     target.wait_until_idle()?;
     let mut fixed_steps = Vec::new();
     for rate in &options.rates {
@@ -186,7 +184,8 @@ fn find_capacity(options: &Options, target: &mut Target) -> Result<Vec<Search>> 
     for number in 1..=options.runs {
         let mut steps = Vec::new();
         let capacity = search::highest(start, 1.0 + options.resolution / 100.0, |rate| {
-            steps.push(Step::run(target, Kind::Confirmation, rate, options.step_seconds)?);
+            let seconds = target.collection_rate.step_seconds(rate, options.step_seconds);
+            steps.push(Step::run(target, Kind::Confirmation, rate, seconds)?);
             Ok(steps.last().is_some_and(Step::has_held))
         })?;
         start = capacity.unwrap_or(start);

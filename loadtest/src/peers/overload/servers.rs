@@ -8,6 +8,7 @@ use serde::Serialize;
 use tempfile::TempDir;
 
 use super::Options;
+use super::collections::CollectionRate;
 use super::generator::Generator;
 use crate::peers::usage::{Snapshot, process_resident_bytes};
 use crate::peers::{Layout, RunningServer, Server, Setup, centrifugo, hubbub};
@@ -50,6 +51,8 @@ pub(super) struct Target {
     pub layout: Layout,
     pub generator: Generator,
     pub server: Server,
+    /// Stays empty for Hubbub.
+    pub collection_rate: CollectionRate,
     /// Includes the store process or Redis.
     pids: Vec<u32>,
     /// Empty for Centrifugo.
@@ -90,7 +93,7 @@ impl Target {
         let generator = Generator::connect(adapter, layout).with_context(|| server.log_tail())?;
         let pids = server.pids()?;
         eprintln!("{name}: ready after {:.0} s, pids {pids:?}, admin ports {admin_addresses:?}", started.elapsed().as_secs_f64());
-        Ok(Self { name, layout, generator, server, pids, admin_addresses, _folder: folder })
+        Ok(Self { name, layout, generator, server, collection_rate: CollectionRate::default(), pids, admin_addresses, _folder: folder })
     }
 
     pub fn resident_bytes(&self) -> u64 {

@@ -10,6 +10,7 @@ use super::generator::SLICE_US;
 use super::servers::{Background, Target};
 use crate::counting::Counts;
 use crate::measure::own;
+use crate::peers::centrifugo;
 
 const LATENCY_MAX_US: u64 = 250_000;
 /// A step ends early when the posts of this many seconds are undelivered.
@@ -61,6 +62,8 @@ pub struct Step {
     /// Includes the background work after the step.
     pub server_us_per_post: f64,
     pub resident_bytes: u64,
+    /// Those of the first node, if the server has a garbage collector.
+    pub garbage_collections: Option<u64>,
     pub background: Background,
     pub generator_cores: f64,
     pub generator_lag_p99_ms: f64,
@@ -72,6 +75,7 @@ impl Step {
         let quantile = if kind == Kind::Probe { 0.9 } else { 0.99 };
         let mut progress = Progress::new(rate, seconds, target.layout.members, quantile);
         let before = target.snapshot()?;
+        let collections_before = centrifugo::collections(&target.server)?;
         let own_before_us = own::cpu_us();
         let started = Instant::now();
         let slices = target.generator.offer(rate, seconds, |slice| kind != Kind::Fixed && progress.has_failed(slice))?;
@@ -86,6 +90,10 @@ impl Step {
         let [offered_per_second, accepted_per_second, deliveries_per_second] =
             [during.offered, during.accepted, during.live].map(|count| count as f64 / seconds);
         let all = Counts::sum(&[during, rest]);
+        let garbage_collections = centrifugo::collections(&target.server)?.zip(collections_before).map(|(now, before)| now - before);
+        if let Some(collections) = garbage_collections {
+            target.collection_rate.record(all.accepted, collections);
+        }
         let step = Self {
             kind,
             rate,
@@ -100,6 +108,7 @@ impl Step {
             server_cores: cpu_s / elapsed_s,
             server_us_per_post: (cpu_s + background.cpu_s) * 1e6 / all.accepted.max(1) as f64,
             resident_bytes: target.resident_bytes(),
+            garbage_collections,
             background,
             generator_cores: own_cpu_s / elapsed_s,
             generator_lag_p99_ms: all.send_delays.ms(0.99),
@@ -186,7 +195,10 @@ impl fmt::Display for Step {
         )?;
         write!(f, "p50 {:.2} ms, p99 {:.1} ms | ", self.delivery_p50_ms, self.delivery_p99_ms)?;
         write!(f, "server {:.0}%, {:.1} µs/post, {} MB | ", self.server_cores * 100.0, self.server_us_per_post, self.resident_bytes >> 20)?;
-        write!(f, "feed lag {feed_lag_s:.1} s, idle after {catch_up_s:.1} s ({cpu_s:.2} s CPU) | ")?;
+        match self.garbage_collections {
+            Some(count) => write!(f, "garbage collections {count} | ")?,
+            None => write!(f, "feed lag {feed_lag_s:.1} s, idle after {catch_up_s:.1} s ({cpu_s:.2} s CPU) | ")?,
+        }
         write!(f, "generator {:.0}%, lag {:.1} ms", self.generator_cores * 100.0, self.generator_lag_p99_ms)?;
         f.write_str(if self.is_generator_limited() { " (at its limit)" } else { "" })
     }
