@@ -17,6 +17,8 @@ const GAP_MS: u64 = 100;
 /// The first refusal of a room that is no busier than the others waits this long instead. A refused request is retried after half a second
 /// or more, so a shorter slowdown, such as a flush or a busy neighbour on the host, delays it less than a refusal would.
 const SLOWDOWN_MS: u64 = 1_000;
+/// Fewer rooms than this are the cause of their load, even if they share it equally or no other room has posted yet.
+const EVEN_ROOMS_MIN: u64 = 8;
 /// Pressure that returns within this time of a refusal belongs to the same overload. It exceeds the longest retry delay.
 const RELAPSE_MS: u64 = 3_000;
 /// How long the node counts as overloaded after pressure has lasted.
@@ -97,7 +99,8 @@ impl Overload {
             self.until_ms = now_ms + HOLD_MS;
         }
         let may_be_slowdown = now_ms < first_ms + SLOWDOWN_MS && now_ms >= self.relapse_until_ms;
-        let is_absorbed = may_be_slowdown && weight > THRESHOLD_MIN && pressure < PRESSURE_EXTREME && request.cpu_pressure < 1.0;
+        let is_busy = weight <= THRESHOLD_MIN || self.rooms.costs[&request.room] * EVEN_ROOMS_MIN > self.rooms.total;
+        let is_absorbed = may_be_slowdown && !is_busy && pressure < PRESSURE_EXTREME && request.cpu_pressure < 1.0;
         if pressure < threshold || is_absorbed {
             return Ok(());
         }
@@ -212,6 +215,14 @@ mod tests {
         let refused = offer(&mut Overload::default(), 0.7, 0..2_000, |n| request(if n % 10 == 0 { n % 70 + 1 } else { 0 }, 1));
         assert!(refused.len() > 15_000 && refused.iter().all(|(_, refused)| refused.room == request(0, 1).room));
         assert_eq!(refused[0].0, LASTING_MS, "the other rooms do not wait for a slowdown to pass");
+    }
+
+    #[test]
+    fn a_flood_of_a_few_rooms_is_not_taken_for_a_slowdown() {
+        for rooms in [1, 3] {
+            let refused = offer(&mut Overload::default(), 2.0, 0..500, |n| request(n % rooms, 1));
+            assert_eq!(refused[0].0, LASTING_MS, "{rooms} rooms");
+        }
     }
 
     #[test]
