@@ -11,6 +11,8 @@ use crate::Error;
 use crate::memory::{Kind, Share};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(10);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Smaller memtables would make compaction fall behind.
 const MEMTABLE_BYTES_MIN: u64 = 4 << 20;
 /// fjall keeps a flushed memtable until the next rotation.
@@ -66,6 +68,7 @@ impl TableMemory {
                 || memtables.previous_bytes > 2 * bytes_max && memtables.active_bytes > MEMTABLE_BYTES_MIN / 4;
             if may_flush && is_due && keyspace.sealed_memtable_count() == 0 {
                 keyspace.rotate_memtable().map_err(|error| storage_error("flushing a memtable", error))?;
+                memtables.measure();
             }
         }
         self.memtables.set_bytes(memtable_bytes * REAL_SIZE_PERCENT / 100);
@@ -88,10 +91,18 @@ impl Memtables {
             let sealed = std::mem::replace(&mut self.active, active.clone());
             if let Some(released) = self.previous.replace(sealed) {
                 // If no thread can be started, this one frees the memtable.
-                let _ = std::thread::Builder::new().name("store-free".into()).spawn(move || drop(released));
+                let _ = std::thread::Builder::new().name("store-free".into()).spawn(move || free(released));
             }
         }
         self.active_bytes = active.size();
+    }
+}
+
+/// fjall releases the memtable a moment after the rotation. If it keeps it for longer, as for a backup's snapshot, it frees it itself.
+fn free(memtable: Memtable) {
+    let deadline = Instant::now() + RELEASE_TIMEOUT;
+    while Arc::strong_count(&memtable) > 1 && Instant::now() < deadline {
+        std::thread::sleep(RELEASE_POLL_INTERVAL);
     }
 }
 
