@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use hubbub_telemetry::cpu::{self, Quota};
+use hubbub_telemetry::cpu;
 use tokio::runtime::{Handle, RuntimeMetrics};
 
 /// Other work counts up to this multiple of the worker's own. More than that, such as an import, is not caused by the worker's traffic,
@@ -19,7 +19,7 @@ const QUOTA_REFRESH: Duration = Duration::from_secs(5);
 pub(crate) struct CpuMeter {
     runtime: Option<RuntimeMetrics>,
     workers: u16,
-    quota: Quota,
+    read_quota: fn() -> Option<f64>,
     quota_cores: Option<f64>,
     quota_read_at: Instant,
     /// The totals at the last measurement.
@@ -29,14 +29,14 @@ pub(crate) struct CpuMeter {
 
 impl CpuMeter {
     /// Measures the current runtime, if there is one.
-    pub fn new(workers: u16, quota: Quota) -> Self {
+    pub fn new(workers: u16, read_quota: fn() -> Option<f64>) -> Self {
         let runtime = Handle::try_current().ok().map(|runtime| runtime.metrics());
         Self {
             runtime_busy: runtime.as_ref().map_or(Duration::ZERO, mean_busy_time),
             runtime,
             workers,
-            quota_cores: quota.cores(),
-            quota,
+            read_quota,
+            quota_cores: read_quota(),
             quota_read_at: Instant::now(),
             process_time: cpu::process_time(),
         }
@@ -45,7 +45,7 @@ impl CpuMeter {
     /// How long the worker's core was busy since the last call, if the worker itself was busy for `worker`.
     pub fn take_busy_time(&mut self, worker: Duration) -> Duration {
         if self.quota_read_at.elapsed() >= QUOTA_REFRESH {
-            self.quota_cores = self.quota.cores();
+            self.quota_cores = (self.read_quota)();
             self.quota_read_at = Instant::now();
         }
         let runtime_busy = self.runtime.as_ref().map_or(Duration::ZERO, mean_busy_time);

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     fn measured() -> LoadSource {
-        LoadSource::Measured(CpuMeter::new(1, Default::default()))
+        LoadSource::Measured(CpuMeter::new(1, || None))
     }
 
     fn lateness_ms(load: &Load, queued_ms: u64, held_ms: u64) -> u128 {

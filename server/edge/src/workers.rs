@@ -13,7 +13,7 @@ use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use axum::http::HeaderMap;
 use bytes::Bytes;
 use hubbub_config::limits::Limits;
-use hubbub_telemetry::cpu::Quota;
+use hubbub_telemetry::cpu;
 use hubbub_telemetry::logs::RequestId;
 use mio::Poll;
 use parking_lot::Mutex;
@@ -105,7 +105,7 @@ pub struct IoWorkers {
 impl IoWorkers {
     /// Prepares `count` workers, normally one per core.
     pub fn prepare(limits: &Limits, count: u16) -> io::Result<Prepared> {
-        let load = LoadSource::Measured(CpuMeter::new(count.max(1), Quota::of_this_process()));
+        let load = LoadSource::Measured(CpuMeter::new(count.max(1), cpu::quota_cores));
         let mut prepared = Prepared { load, limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;

@@ -1,6 +1,7 @@
 //! Reads this process's CPU time and CPU quota from the operating system.
 
 use std::fs::read_to_string;
+use std::num::NonZeroU64;
 use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
@@ -13,21 +14,13 @@ pub fn process_time() -> Duration {
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
 
-/// The CPU limit of a container or a systemd unit, which may change while the process runs.
-#[derive(Clone, Debug, Default)]
-pub struct Quota {
-    cgroups: Vec<Cgroup>,
+/// Reads the CPU limit of the process's container or systemd unit, in cores. It may change while the process runs.
+pub fn quota_cores() -> Option<f64> {
+    lowest_quota(&cgroup::of_this_process("cpu"))
 }
 
-impl Quota {
-    pub fn of_this_process() -> Self {
-        Self { cgroups: cgroup::of_this_process("cpu") }
-    }
-
-    /// Reads the lowest limit, in cores. `None` if there is none.
-    pub fn cores(&self) -> Option<f64> {
-        self.cgroups.iter().filter_map(read_cores).min_by(f64::total_cmp)
-    }
+fn lowest_quota(cgroups: &[Cgroup]) -> Option<f64> {
+    cgroups.iter().filter_map(read_cores).min_by(f64::total_cmp)
 }
 
 fn read_cores(cgroup: &Cgroup) -> Option<f64> {
@@ -47,9 +40,9 @@ fn read_cores(cgroup: &Cgroup) -> Option<f64> {
 
 /// The quota of an unlimited cgroup is "max" or "-1".
 fn parse_cores(quota_us: &str, period_us: &str) -> Option<f64> {
-    let quota_us: u64 = quota_us.trim().parse().ok()?;
-    let period_us: u64 = period_us.trim().parse().ok()?;
-    Some(quota_us as f64 / period_us as f64)
+    let quota_us: NonZeroU64 = quota_us.trim().parse().ok()?;
+    let period_us: NonZeroU64 = period_us.trim().parse().ok()?;
+    Some(quota_us.get() as f64 / period_us.get() as f64)
 }
 
 #[cfg(test)]
@@ -61,17 +54,17 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path();
         let write = |name: &str, text: &str| std::fs::write(path.join(name), text).unwrap();
-        let quota = Quota { cgroups: vec![Cgroup::V1(path.into()), Cgroup::V2(path.into())] };
-        assert_eq!(quota.cores(), None);
+        let cgroups = [Cgroup::V1(path.into()), Cgroup::V2(path.into())];
+        assert_eq!(lowest_quota(&cgroups), None);
 
         write("cpu.cfs_period_us", "20000\n");
         write("cpu.cfs_quota_us", "-1\n");
         write("cpu.max", "max 100000\n");
-        assert_eq!(quota.cores(), None);
+        assert_eq!(lowest_quota(&cgroups), None);
 
         write("cpu.max", "250000 100000\n");
-        assert_eq!(quota.cores(), Some(2.5));
+        assert_eq!(lowest_quota(&cgroups), Some(2.5));
         write("cpu.cfs_quota_us", "10000\n");
-        assert_eq!(quota.cores(), Some(0.5));
+        assert_eq!(lowest_quota(&cgroups), Some(0.5));
     }
 }
