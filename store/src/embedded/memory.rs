@@ -132,7 +132,7 @@ mod tests {
         let deadline = Instant::now() + Duration::from_secs(30);
         while first.strong_count() > 0 {
             assert!(Instant::now() < deadline, "the memtable was never freed");
-            std::thread::sleep(Duration::from_millis(1));
+            std::thread::sleep(Duration::from_millis(1)); // poll: until the other thread has freed it
         }
     }
 }
