@@ -59,7 +59,7 @@ pub struct Options {
     /// Searches for each capacity; the result is their median
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub runs: usize,
-    /// How long a rate must hold; Centrifugo's steps also cover two garbage collections
+    /// How long a rate must hold; with --peer, steps also cover two of its garbage collections
     #[arg(long, value_name = "SECONDS", default_value_t = 30.0)]
     pub step_seconds: f64,
     /// A search ends when a rate that held and one that failed are this close
@@ -113,9 +113,12 @@ impl Options {
         }
     }
 
+    /// Centrifugo comes first, because its steps decide how long the others' are.
     fn selected_sides(&self) -> Vec<Side> {
         let is_selected = |side: &Side| if self.sides.is_empty() { self.program(*side).is_ok() } else { self.sides.contains(side) };
-        Side::value_variants().iter().copied().filter(is_selected).collect()
+        let mut sides: Vec<Side> = Side::value_variants().iter().copied().filter(is_selected).collect();
+        sides.sort_by_key(|side| *side != Side::Centrifugo);
+        sides
     }
 
     fn shapes(&self) -> Vec<Shape> {
@@ -136,10 +139,14 @@ pub fn run(options: &Options, processors: usize) -> Result<Report> {
     for shape in options.shapes() {
         eprintln!("{shape}");
         let layout = Layout { rooms: shape.connections / shape.room_size, members: shape.room_size };
+        // A longer step meets more of the machine's own slowdowns, so a side with shorter steps would have an advantage.
+        let mut options = options.clone();
         for side in options.selected_sides() {
-            let mut target = Target::start(options, side, shape.nodes, layout, processors)?;
-            let run = measure(options, side, shape, &mut target);
-            runs.push(run.with_context(|| format!("{}, {shape}; {}", target.name, target.server.log_tail()))?);
+            let mut target = Target::start(&options, side, shape.nodes, layout, processors)?;
+            let run = measure(&options, side, shape, &mut target);
+            let run = run.with_context(|| format!("{}, {shape}; {}", target.name, target.server.log_tail()))?;
+            options.step_seconds = run.step_at_capacity().map_or(options.step_seconds, |step| step.seconds);
+            runs.push(run);
         }
     }
     Ok(Report { runs })

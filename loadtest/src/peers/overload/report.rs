@@ -60,7 +60,7 @@ impl Search {
 
 impl Run {
     /// The step that held at the rate closest to the median.
-    fn step_at_capacity(&self) -> Option<&Step> {
+    pub(super) fn step_at_capacity(&self) -> Option<&Step> {
         let capacity = self.capacity?;
         let steps = self.searches.iter().filter_map(|search| search.steps.iter().rfind(|step| step.has_held()));
         steps.min_by_key(|step| (step.rate - capacity).abs() as u64)
