@@ -55,7 +55,7 @@ pub struct Overload {
     /// Requests may be refused before this time.
     serious_until_ms: u64,
     until_ms: u64,
-    /// `RELAPSE_MS` after the last refusal.
+    /// `RELAPSE_MS` after the last refusal of a room that is no busier than the others.
     relapse_until_ms: u64,
     halved_at_ms: u64,
     rooms: Demand,
@@ -104,7 +104,9 @@ impl Overload {
         if pressure < threshold || is_absorbed {
             return Ok(());
         }
-        self.relapse_until_ms = now_ms + RELAPSE_MS;
+        if !is_busy {
+            self.relapse_until_ms = now_ms + RELAPSE_MS;
+        }
         Err((RETRY_MIN_MS * (1.0 + fraction(request.room, !now_ms))) as u32)
     }
 }
@@ -215,6 +217,13 @@ mod tests {
         let refused = offer(&mut Overload::default(), 0.7, 0..2_000, |n| request(if n % 10 == 0 { n % 70 + 1 } else { 0 }, 1));
         assert!(refused.len() > 15_000 && refused.iter().all(|(_, refused)| refused.room == request(0, 1).room));
         assert_eq!(refused[0].0, LASTING_MS, "the other rooms do not wait for a slowdown to pass");
+    }
+
+    #[test]
+    fn refusals_of_a_busy_room_do_not_make_a_later_slowdown_a_relapse() {
+        let mut overload = Overload::default();
+        assert!(!offer(&mut overload, 0.7, 0..300, |n| request(if n % 10 == 0 { n % 70 + 1 } else { 0 }, 1)).is_empty());
+        assert!(offer(&mut overload, 2.0, 2_000..2_700, |n| request(n % 100 + 1, 1)).is_empty());
     }
 
     #[test]
