@@ -11,8 +11,6 @@ use crate::Error;
 use crate::memory::{Kind, Share};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
-const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(10);
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Smaller memtables would make compaction fall behind.
 const MEMTABLE_BYTES_MIN: u64 = 4 << 20;
 /// fjall keeps a flushed memtable until the next rotation.
@@ -31,14 +29,15 @@ pub(crate) struct TableMemory {
 /// fjall does not export the type.
 type Memtable = Arc<dyn Send + Sync>;
 
-/// Holds a keyspace's newest two memtables, so that fjall is not their last owner. It would free one on a low-priority thread, under a lock
+/// Holds a keyspace's memtables, so that fjall is never their last owner. It would free one on a low-priority thread, under a lock
 /// that every read and write needs. On a busy core, that stops the store for hundreds of milliseconds.
 struct Memtables {
     keyspace: Keyspace,
     active_id: u64,
     active: Memtable,
     active_bytes: u64,
-    previous: Option<Memtable>,
+    /// fjall releases one when it has been flushed, a later one is sealed, and no snapshot needs it.
+    sealed: Vec<Memtable>,
     previous_bytes: u64,
 }
 
@@ -80,7 +79,7 @@ impl TableMemory {
 impl Memtables {
     fn new(keyspace: Keyspace) -> Self {
         let active = keyspace.tree.active_memtable();
-        Self { keyspace, active_id: active.id(), active, active_bytes: 0, previous: None, previous_bytes: 0 }
+        Self { keyspace, active_id: active.id(), active, active_bytes: 0, sealed: Vec::new(), previous_bytes: 0 }
     }
 
     fn measure(&mut self) {
@@ -88,21 +87,13 @@ impl Memtables {
         if active.id() != self.active_id {
             self.active_id = active.id();
             self.previous_bytes = self.active_bytes;
-            let sealed = std::mem::replace(&mut self.active, active.clone());
-            if let Some(released) = self.previous.replace(sealed) {
-                // If no thread can be started, this one frees the memtable.
-                let _ = std::thread::Builder::new().name("store-free".into()).spawn(move || free(released));
-            }
+            self.sealed.push(std::mem::replace(&mut self.active, active.clone()));
+        }
+        for released in self.sealed.extract_if(.., |memtable| Arc::strong_count(memtable) == 1) {
+            // If no thread can be started, this one frees the memtable.
+            let _ = std::thread::Builder::new().name("store-free".into()).spawn(move || drop(released));
         }
         self.active_bytes = active.size();
-    }
-}
-
-/// fjall releases the memtable a moment after the rotation. If it keeps it for longer, as for a backup's snapshot, it frees it itself.
-fn free(memtable: Memtable) {
-    let deadline = Instant::now() + RELEASE_TIMEOUT;
-    while Arc::strong_count(&memtable) > 1 && Instant::now() < deadline {
-        std::thread::sleep(RELEASE_POLL_INTERVAL);
     }
 }
 
@@ -116,7 +107,8 @@ mod tests {
         let db = fjall::Database::builder(directory.path()).open().unwrap();
         let keyspace = db.keyspace("records", Default::default).unwrap();
         let mut memtables = Memtables::new(keyspace.clone());
-        let first = Arc::downgrade(&keyspace.tree.active_memtable());
+        let reader = keyspace.tree.active_memtable();
+        let first = Arc::downgrade(&reader);
         let flush = || {
             keyspace.insert("key", "value").unwrap();
             keyspace.rotate_memtable_and_wait().unwrap();
@@ -126,7 +118,9 @@ mod tests {
         memtables.measure();
         keyspace.insert("other key", "value").unwrap();
         flush();
-        assert_eq!(first.strong_count(), 1, "fjall has released the memtable without freeing it");
+        memtables.measure();
+        drop(reader);
+        assert_eq!(first.strong_count(), 1, "fjall and a slow reader have released the memtable without freeing it");
 
         memtables.measure();
         let deadline = Instant::now() + Duration::from_secs(30);
