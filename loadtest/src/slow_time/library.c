@@ -1,5 +1,6 @@
 // The library that every process of a run in slow time preloads. It scales clocks, sleeps, timeouts and the duration of a sync by the
-// factor in the file that SLOW_TIME_CLOCK names. CPU-time clocks and the kernel's own timers are not scaled.
+// factor in the file that SLOW_TIME_CLOCK names. CPU-time clocks and the kernel's own timers are not scaled, so CPU use is
+// in virtual cores.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -13,6 +14,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -189,6 +191,30 @@ int setsockopt(int socket, int level, int name, const void *value, socklen_t siz
         return NEXT(setsockopt)(socket, level, name, &(int){ms > INT_MAX ? INT_MAX : ms}, size);
     }
     return NEXT(setsockopt)(socket, level, name, value, size);
+}
+
+// The files of both cgroup versions begin with the quota.
+static int is_harness_quota(const char *path) {
+    const char *cgroup = strstr(path, "/hubbub-bench-");
+    const char *name = cgroup ? strchr(cgroup + 1, '/') : NULL;
+    return name && (!strcmp(name, "/cpu.max") || !strcmp(name, "/cpu.cfs_quota_us"));
+}
+
+// The kernel enforces `--node-cpu` in real cores. A node batches by its use of that quota, so it must read it in virtual ones.
+int open64(const char *path, int flags, ...) {
+    va_list list;
+    va_start(list, flags);
+    int file = NEXT(open64)(path, flags, va_arg(list, mode_t));
+    va_end(list);
+    if (file < 0 || (flags & O_ACCMODE) != O_RDONLY || !is_harness_quota(path)) return file;
+    char text[64] = {0}, *rest;
+    long long quota_us = pread(file, text, sizeof text - 1, 0) > 0 ? strtoll(text, &rest, 10) : 0;
+    if (quota_us <= 0) return file;
+    close(file);
+    file = memfd_create("quota", MFD_CLOEXEC);
+    dprintf(file, "%lld%s", quota_us * shared()->full_factor, rest);
+    lseek(file, 0, SEEK_SET);
+    return file;
 }
 
 // A disk must not become faster, or fewer writes would share a sync. The cap keeps waiting for a core from being multiplied.

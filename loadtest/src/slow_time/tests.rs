@@ -67,3 +67,22 @@ fn the_clock_is_continuous_when_the_factor_changes() {
         assert!(end_us > start_us && end_us - start_us <= real_us() - real_start_us + 5, "{factor}");
     }
 }
+
+#[test]
+fn only_a_quota_of_the_harness_is_read_in_virtual_cores() {
+    let Some(_clock) = in_slow_time("only_a_quota_of_the_harness_is_read_in_virtual_cores") else { return };
+    let root = tempfile::tempdir().unwrap();
+    for (name, written, read) in [
+        ("hubbub-bench-7-1/cpu.max", "1000 20000\n", "8000 20000\n"),
+        ("hubbub-bench-7-1/cpu.max", "max 20000\n", "max 20000\n"),
+        ("hubbub-bench-7-1/cpu.cfs_quota_us", "1000\n", "8000\n"),
+        ("hubbub-bench-7-1/cpu.cfs_quota_us", "-1\n", "-1\n"),
+        ("hubbub-bench-7-1/cpu.cfs_period_us", "20000\n", "20000\n"),
+        ("container/cpu.max", "1000 20000\n", "1000 20000\n"),
+    ] {
+        let path = root.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(&path, written).unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), read, "{name}");
+    }
+}

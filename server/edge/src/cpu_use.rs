@@ -6,6 +6,7 @@
 
 use std::time::{Duration, Instant};
 
+use actors::work;
 use hubbub_telemetry::cpu;
 use tokio::runtime::{Handle, RuntimeMetrics};
 
@@ -25,6 +26,7 @@ pub(crate) struct CpuMeter {
     /// The totals at the last measurement.
     runtime_busy: Duration,
     process_time: Duration,
+    worker_time: Duration,
 }
 
 impl CpuMeter {
@@ -39,10 +41,12 @@ impl CpuMeter {
             quota_cores: read_quota(),
             quota_read_at: Instant::now(),
             process_time: cpu::process_time(),
+            worker_time: Duration::ZERO,
         }
     }
 
-    /// How long the worker's core was busy since the last call, if the worker itself was busy for `worker`.
+    /// How long the worker's core was busy since the last call, if the worker itself was busy for `worker`. It must be called on
+    /// the worker's thread.
     pub fn take_busy_time(&mut self, worker: Duration) -> Duration {
         if self.quota_read_at.elapsed() >= QUOTA_REFRESH {
             self.quota_cores = (self.read_quota)();
@@ -51,7 +55,8 @@ impl CpuMeter {
         let runtime_busy = self.runtime.as_ref().map_or(Duration::ZERO, mean_busy_time);
         let runtime = advance(&mut self.runtime_busy, runtime_busy);
         let process = advance(&mut self.process_time, cpu::process_time());
-        Sample { worker, runtime, process }.busy_time(self.workers, self.quota_cores)
+        let worker_cpu = advance(&mut self.worker_time, work::thread_time());
+        Sample { worker, runtime, worker_cpu, process }.busy_time(self.workers, self.quota_cores)
     }
 }
 
@@ -71,15 +76,16 @@ struct Sample {
     worker: Duration,
     /// The mean of the runtime's threads.
     runtime: Duration,
+    /// The worker's CPU time, which leaves out its waits for a core or for the next period of the quota.
+    worker_cpu: Duration,
     /// The CPU time of all threads.
     process: Duration,
 }
 
 impl Sample {
     fn busy_time(&self, workers: u16, quota_cores: Option<f64>) -> Duration {
-        let other_work_max = self.worker * OTHER_WORK_MAX;
-        let on_core = self.worker + self.runtime.min(other_work_max);
-        let caused_by_traffic = self.process.min((self.worker + other_work_max) * workers.into());
+        let on_core = self.worker + self.runtime.min(self.worker * OTHER_WORK_MAX);
+        let caused_by_traffic = self.process.min(self.worker_cpu * (1 + OTHER_WORK_MAX) * workers.into());
         let of_quota = quota_cores.map_or(Duration::ZERO, |cores| caused_by_traffic.div_f64(cores));
         on_core.max(of_quota)
     }
@@ -91,7 +97,7 @@ mod tests {
 
     fn busy_ms([worker, runtime, process]: [u64; 3], workers: u16, quota_cores: Option<f64>) -> u128 {
         let [worker, runtime, process] = [worker, runtime, process].map(Duration::from_millis);
-        Sample { worker, runtime, process }.busy_time(workers, quota_cores).as_millis()
+        Sample { worker, runtime, worker_cpu: worker, process }.busy_time(workers, quota_cores).as_millis()
     }
 
     #[test]
@@ -100,6 +106,12 @@ mod tests {
         assert_eq!(busy_ms([20, 20, 200], 4, Some(2.0)), 100);
         assert_eq!(busy_ms([20, 20, 50], 1, Some(8.0)), 40);
         assert_eq!(busy_ms([20, 20, 50], 1, None), 40);
+    }
+
+    #[test]
+    fn the_share_of_a_quota_depends_only_on_cpu_times() {
+        let [worker, worker_cpu, process] = [1, 20, 50].map(Duration::from_millis);
+        assert_eq!(Sample { worker, runtime: worker, worker_cpu, process }.busy_time(1, Some(0.5)).as_millis(), 100);
     }
 
     #[test]
