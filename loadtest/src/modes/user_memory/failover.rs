@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt};
 use tokio::time::{Instant, sleep, timeout};
@@ -27,7 +27,7 @@ use crate::process::{self, CpuCgroups, CpuQuota};
 use crate::realistic;
 use crate::report::HeadlineMetric;
 use crate::run::{self, Connected, Disconnects, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
-use crate::scenario::{Scenario, Span};
+use crate::scenario::{Flaps, Scenario, Span};
 use crate::slow_time;
 use crate::view::View;
 
@@ -42,6 +42,8 @@ const SLOW_CONNECTING_MAX: u32 = 128;
 const SET_UP_FACTOR_SHARE: f64 = 0.5;
 /// How long a stage's traffic runs before its node is added.
 const JOIN_DELAY: Duration = Duration::from_secs(1);
+/// With `--reconnect-every`.
+const OFFLINE: Span = Span::from_us(1_000_000);
 
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "failover_options")]
@@ -61,6 +63,9 @@ pub struct Options {
     /// Users post, type, read and reconnect as in `realistic`, instead of being almost idle; --load scales that
     #[arg(long, requires = "failover")]
     active: bool,
+    /// Every user goes offline for a second this often, such as 5m
+    #[arg(long, value_name = "TIME", requires = "failover", conflicts_with = "active")]
+    reconnect_every: Option<Span>,
     /// Members of each room; by default 100
     #[arg(long, value_name = "N", requires = "failover", value_parser = clap::value_parser!(u32).range(2..=10_000))]
     room_size: Option<u32>,
@@ -80,6 +85,10 @@ impl Options {
                     flaps.every = Span::from_us((flaps.every.us() as f64 / load.clamp(1e-3, 1.0)) as u64);
                 }
             }
+        }
+        if let Some(every) = self.reconnect_every {
+            ensure!(every > OFFLINE, "--reconnect-every must be longer than the second for which a user stays offline");
+            scenario.persona.values_mut().for_each(|persona| persona.flaps = Some(Flaps { every, offline: OFFLINE }));
         }
         if let Some(duration) = self.hold {
             hold::insert_phases(&mut scenario, duration);

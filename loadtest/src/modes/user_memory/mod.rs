@@ -21,12 +21,14 @@ use super::run::{ScenarioOptions, execute};
 use crate::process::{ConfigOverride, parse_override};
 use crate::report::{RunReport, headline};
 use crate::run;
-use crate::scenario::{Scenario, Span};
+use crate::scenario::{Phase, Scenario, Span};
 
 /// Leaves headroom below a limit of 20,000 open files per process.
 const USERS_PER_NODE: u32 = 17_000;
 /// The idle phase with `--skip-idle`: long enough for the monitor to count all connections.
 const SHORT_IDLE: Span = Span::from_us(10_000_000);
+/// With `--failover`, it is a ramp instead, so that the hold does not begin by loading every room at once.
+const WARM_UP: Span = Span::from_us(5_000_000);
 
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "crowd_options")]
@@ -49,7 +51,13 @@ pub struct Options {
 pub(crate) async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster, scenario: options }: &Options) -> Result<u8> {
     let mut scenario = options.scenario("user-memory")?;
     if *skip_idle {
-        shorten_idle_phase(&mut scenario);
+        let idle = scenario.phase[0].clone();
+        let first = if *failover {
+            Phase { name: "warm-up".to_owned(), duration: WARM_UP, load_to: Some(1.0), ..idle }
+        } else {
+            Phase { duration: SHORT_IDLE, ..idle }
+        };
+        replace_idle_phase(&mut scenario, first);
     }
     let mut node = node::Options { start: true, ..options.node.clone() };
     // Each member of a cluster costs CPU time even when idle, so `--nodes` may ask for fewer.
@@ -110,9 +118,10 @@ fn default_overrides(is_failover: bool, is_cluster: bool) -> Result<Vec<ConfigOv
     keys.into_iter().map(|key| parse_override(key).map_err(anyhow::Error::msg)).collect()
 }
 
-/// Shortens the first phase, and moves the faults, which all follow it, forward by the same time.
-fn shorten_idle_phase(scenario: &mut Scenario) {
-    let saved_us = std::mem::replace(&mut scenario.phase[0].duration, SHORT_IDLE).us() - SHORT_IDLE.us();
+/// Replaces the first phase with a shorter one, and moves the faults, which all follow it, forward by the difference.
+fn replace_idle_phase(scenario: &mut Scenario, phase: Phase) {
+    let saved_us = scenario.phase[0].duration.us() - phase.duration.us();
+    scenario.phase[0] = phase;
     for fault in &mut scenario.fault {
         fault.at = Span::from_us(fault.at.us() - saved_us);
     }

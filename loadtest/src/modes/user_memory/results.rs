@@ -56,12 +56,13 @@ impl Results {
                 metrics.push(HeadlineMetric::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
             }
         }
-        for (action, name) in [("post", "posts"), ("deliver", "deliveries")] {
+        for (action, name) in [("post", "posts"), ("deliver", "deliveries"), ("resume", "reconnects")] {
             let rates = reports.iter().filter_map(|report| report.action(action)).map(|counted| counted.per_second);
             metrics.push(HeadlineMetric::gain(name, rates.fold(0.0, |sum, rate| sum + rate), "per second"));
         }
         let note = slow_time::note(&usage);
         metrics.extend(usage);
+        metrics.extend(cpu_per_delivery(&metrics));
         if std::mem::replace(&mut self.has_stage, true) {
             metrics.iter_mut().for_each(|metric| metric.name = format!("{} ({stage})", metric.name));
         }
@@ -92,6 +93,14 @@ impl Results {
         }
         Ok(report)
     }
+}
+
+/// `None` without deliveries.
+fn cpu_per_delivery(metrics: &[HeadlineMetric]) -> Option<HeadlineMetric> {
+    let value = |name: &str| metrics.iter().find(|metric| metric.name == name).map(|metric| metric.value);
+    let cores = value("nodes CPU")? + value("store CPU")?;
+    let per_second = value("deliveries").filter(|rate| *rate > 0.0)?;
+    Some(HeadlineMetric::cost("CPU per delivery", cores * 1e6 / per_second, "µs").with_detail("of the nodes and the store"))
 }
 
 /// The time from the kill until the last of the killed node's clients was connected again. It is a lower bound if some are still offline,
@@ -165,6 +174,16 @@ mod tests {
         assert_eq!(["verified", "delivery p99", "verified (kill)"].map(value), [10.0, 2.0, 0.0]);
         assert_eq!(["set-up", "deliveries", "store CPU", "store CPU (kill)"].map(value), [60.0, 3.0, 0.5, 0.25]);
         assert_eq!(report.exit_code, judge::RED);
+    }
+
+    #[test]
+    fn a_delivery_costs_the_cpu_time_of_the_nodes_and_the_store() {
+        let usage = [HeadlineMetric::cost("nodes CPU", 3.0, "cores"), HeadlineMetric::cost("store CPU", 1.0, "cores")];
+        let cost_us = |rate: f64| {
+            let deliveries = HeadlineMetric::gain("deliveries", rate, "per second");
+            cpu_per_delivery(&[&usage[..], &[deliveries]].concat()).map(|metric| metric.value)
+        };
+        assert_eq!([50_000.0, 0.0].map(cost_us), [Some(80.0), None]);
     }
 
     #[test]
