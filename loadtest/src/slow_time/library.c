@@ -195,9 +195,10 @@ int setsockopt(int socket, int level, int name, const void *value, socklen_t siz
 
 // The files of both cgroup versions begin with the quota.
 static int is_harness_quota(const char *path) {
-    const char *cgroup = strstr(path, "/hubbub-bench-");
-    const char *name = cgroup ? strchr(cgroup + 1, '/') : NULL;
-    return name && (!strcmp(name, "/cpu.max") || !strcmp(name, "/cpu.cfs_quota_us"));
+    const char *name = strrchr(path, '/');
+    if (!name || (strcmp(name, "/cpu.max") && strcmp(name, "/cpu.cfs_quota_us"))) return 0;
+    const char *cgroup = memrchr(path, '/', name - path);
+    return cgroup && !strncmp(cgroup, "/hubbub-bench-", strlen("/hubbub-bench-"));
 }
 
 // The kernel enforces `--node-cpu` in real cores. A node batches by its use of that quota, so it must read it in virtual ones.

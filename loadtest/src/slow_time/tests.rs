@@ -78,6 +78,7 @@ fn only_a_quota_of_the_harness_is_read_in_virtual_cores() {
         ("hubbub-bench-7-1/cpu.cfs_quota_us", "1000\n", "8000\n"),
         ("hubbub-bench-7-1/cpu.cfs_quota_us", "-1\n", "-1\n"),
         ("hubbub-bench-7-1/cpu.cfs_period_us", "20000\n", "20000\n"),
+        ("hubbub-bench-6-1/hubbub-bench-7-1/cpu.max", "1000 20000\n", "8000 20000\n"),
         ("container/cpu.max", "1000 20000\n", "1000 20000\n"),
     ] {
         let path = root.path().join(name);

@@ -29,14 +29,14 @@ pub(crate) struct TableMemory {
 /// fjall does not export the type.
 type Memtable = Arc<dyn Send + Sync>;
 
-/// Holds a keyspace's memtables, so that fjall is never their last owner. It would free one on a low-priority thread, under a lock
+/// Holds a keyspace's memtables, so that fjall is not their last owner. It would free one on a low-priority thread, under a lock
 /// that every read and write needs. On a busy core, that stops the store for hundreds of milliseconds.
 struct Memtables {
     keyspace: Keyspace,
     active_id: u64,
     active: Memtable,
     active_bytes: u64,
-    /// fjall releases one when it has been flushed, a later one is sealed, and no snapshot needs it.
+    /// fjall releases a flushed one at a later rotation, if no snapshot needs it. It is then freed after the store's next write.
     sealed: Vec<Memtable>,
     previous_bytes: u64,
 }
@@ -119,6 +119,8 @@ mod tests {
         keyspace.insert("other key", "value").unwrap();
         flush();
         memtables.measure();
+        let is_held = memtables.sealed.iter().any(|held| std::ptr::addr_eq(Arc::as_ptr(held), first.as_ptr()));
+        assert!(is_held, "the memtable is held for as long as a reader has it");
         drop(reader);
         assert_eq!(first.strong_count(), 1, "fjall and a slow reader have released the memtable without freeing it");
 

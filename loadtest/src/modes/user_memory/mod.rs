@@ -36,7 +36,8 @@ pub struct Options {
     /// Stop and report the connection count unless all users are connected within this time, setup included, such as 6m
     #[arg(long, value_name = "TIME")]
     connect_timeout: Option<Span>,
-    /// Do not wait for the nodes to become idle. The run is about 90 s shorter and does not report memory per user
+    /// Do not wait for the nodes to become idle. The run is about 90 s shorter and does not report memory per user. With
+    /// --failover, the load ramps up instead
     #[arg(long)]
     skip_idle: bool,
     /// Run one cluster and kill a node while users post. If time or memory runs out first, continue with the users connected so far

@@ -56,10 +56,10 @@ impl Results {
                 metrics.push(HeadlineMetric::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
             }
         }
-        for (action, name) in [("post", "posts"), ("deliver", "deliveries"), ("resume", "reconnects")] {
-            let rates = reports.iter().filter_map(|report| report.action(action)).map(|counted| counted.per_second);
-            metrics.push(HeadlineMetric::gain(name, rates.fold(0.0, |sum, rate| sum + rate), "per second"));
-        }
+        let rate = |action: &str| reports.iter().filter_map(|report| report.action(action)).fold(0.0, |sum, it| sum + it.per_second);
+        metrics.push(HeadlineMetric::gain("posts", rate("post"), "per second"));
+        metrics.push(HeadlineMetric::gain("deliveries", rate("deliver"), "per second"));
+        metrics.push(HeadlineMetric::cost("reconnects", rate("resume"), "per second"));
         let note = slow_time::note(&usage);
         metrics.extend(usage);
         metrics.extend(cpu_per_delivery(&metrics));
