@@ -1,11 +1,10 @@
 //! Measures the CPU time that a local cluster and its machine use between two snapshots.
 
 use std::collections::HashMap;
-use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::future::pending;
+use std::time::Duration;
 
-use futures_util::future::join;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep_until};
 
 use super::LocalCluster;
 use crate::process::{self, MachineTicks};
@@ -23,16 +22,29 @@ pub(crate) struct CpuSnapshot {
 }
 
 impl CpuSnapshot {
-    /// Runs `load`, which plays `phases`, and returns its result with snapshots from the end of the warm-up and from its own end.
-    /// If it ends during the warm-up, the first snapshot is from its start.
+    /// Runs `load`, which plays `phases`, and returns its result with snapshots from the end of the warm-up and of the last phase. The
+    /// wait for late deliveries that follows is nearly idle, and would lower the means. If `load` ends early, it is measured until then,
+    /// and from its start if that is during the warm-up.
     pub async fn around<T>(cluster: Option<&LocalCluster>, phases: &[Phase], load: impl Future<Output = T>) -> (T, Self, Self) {
-        let at_start = Self::take(cluster).await;
-        let mut load = pin!(load);
-        let (before, result) = tokio::select! {
-            result = &mut load => (at_start, result),
-            () = sleep(Duration::from_micros(START_DELAY_US + warm_up_us(phases))) => join(Self::take(cluster), load).await,
+        let mut before = Self::take(cluster).await;
+        let mut after = None;
+        let start = Instant::now() + Duration::from_micros(START_DELAY_US);
+        let duration: Duration = phases.iter().map(|phase| phase.duration.duration()).sum();
+        let measure = async {
+            sleep_until(start + Duration::from_micros(warm_up_us(phases))).await;
+            before = Self::take(cluster).await;
+            sleep_until(start + duration).await;
+            after = Some(Self::take(cluster).await);
+            pending().await
         };
-        (result, before, Self::take(cluster).await)
+        let result = tokio::select! {
+            result = load => result,
+            never = measure => never,
+        };
+        match after {
+            Some(after) => (result, before, after),
+            None => (result, before, Self::take(cluster).await),
+        }
     }
 
     /// Without a cluster, the snapshot covers only the machine.
@@ -78,6 +90,18 @@ impl CpuSnapshot {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_warm_up_and_the_wait_after_the_last_phase_are_not_measured() {
+        let phases = crate::scenario::built_in("user-memory").unwrap().phase;
+        let measured_s = async |load_s: u64| {
+            let load = tokio::time::sleep(Duration::from_micros(START_DELAY_US) + Duration::from_secs(load_s));
+            let ((), before, after) = CpuSnapshot::around(None, &phases, load).await;
+            (after.taken_at - before.taken_at).as_secs_f64().round()
+        };
+        assert_eq!(phases.iter().map(|phase| phase.duration.seconds()).collect::<Vec<_>>(), [60.0, 40.0]);
+        assert_eq!([measured_s(130).await, measured_s(70).await], [40.0, 10.0]);
+    }
 
     #[test]
     fn an_added_node_counts_in_full_and_a_killed_one_is_left_out() {
