@@ -131,7 +131,7 @@ test('a new keyspace has tablets only if conditional writes work on them, and th
 test('migrate explains that tablets need a rack for each replica', async () => {
   const reason = 'Replication factor 3 exceeds the number of racks (1) in dc datacenter1';
   proxy.intercept = ({ text }) => (text.startsWith('CREATE KEYSPACE') ? error(CODE.invalid, reason) : undefined);
-  const migrated = hubbub(['schema', 'migrate'], { ...env, HUBBUB_CQL_KEYSPACE: `${env.HUBBUB_CQL_KEYSPACE}_racks` });
+  const migrated = hubbub(['schema', 'migrate', '--replication', '1'], { ...env, HUBBUB_CQL_KEYSPACE: `${env.HUBBUB_CQL_KEYSPACE}_racks` });
   await expect(migrated).rejects.toThrow('give each replica a rack of its own');
 });
 
@@ -171,6 +171,7 @@ test('a node keeps serving, and reports it, while a database node runs with an u
     expect(await postOnce(`while unsafe ${posts++}`)).toHaveProperty('seq');
     return admin('/readyz');
   };
+  await node.run();
   imitateCassandra('commitlog_sync', 'periodic');
   proxy.generation++;
   await expect.poll(healthAfterPost, { timeout: 60_000, interval: 1000 }).toContain('set commitlog_sync to batch');
