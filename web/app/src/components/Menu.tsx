@@ -1,18 +1,24 @@
 // A dropdown menu of actions.
 
 import { DropdownMenu } from 'radix-ui';
-import { useRef, useState, type ReactElement, type ReactNode } from 'react';
+import { useCallback, useRef, useState, type ReactElement, type ReactNode } from 'react';
 import { say, spoken } from '../words';
 import { Icon, type IconName } from './Icon';
 
 /** Must match the media query in touch.css. */
 const BOTTOM_SHEETS = '(pointer: coarse) and (width < 40rem)';
+const BACKDROP = '[data-radix-popper-content-wrapper]';
 
 export interface MenuItem {
   label: string;
   icon: IconName;
   danger?: boolean;
   onSelect: () => void;
+}
+
+/** A bottom sheet's backdrop must stay until the click, which would otherwise reach the page behind it. */
+function ignoreBackdrop(event: Event): void {
+  if (event.target instanceof Element && event.target.matches(BACKDROP)) event.preventDefault();
 }
 
 /** `children` is the button that opens the menu. Items that are `false` are left out. */
@@ -33,12 +39,14 @@ export function Menu({
     if (selected.current) queueMicrotask(selected.current.onSelect);
     selected.current = null;
   };
-  // A bottom sheet's backdrop must stay until the click, which would otherwise reach the page behind it.
-  const closeAfterTap = (event: Event): void => {
-    if (!(event.target instanceof Element && event.target.matches('[data-radix-popper-content-wrapper]'))) return;
-    event.preventDefault();
-    event.target.addEventListener('click', () => setOpen(false), { once: true });
-  };
+  const closeOnBackdropClick = useCallback((content: HTMLElement | null): (() => void) => {
+    const backdrop = content?.closest(BACKDROP);
+    const close = (event: Event): void => {
+      if (event.target === backdrop) setOpen(false);
+    };
+    backdrop?.addEventListener('click', close);
+    return () => backdrop?.removeEventListener('click', close);
+  }, []);
   // A modal menu would inject a <style> element, which the content security policy blocks.
   return (
     <DropdownMenu.Root modal={false} open={open} onOpenChange={setOpen} dir={spoken().direction}>
@@ -62,7 +70,8 @@ export function Menu({
           sideOffset={4}
           collisionPadding={8}
           loop
-          onPointerDownOutside={closeAfterTap}
+          ref={closeOnBackdropClick}
+          onPointerDownOutside={ignoreBackdrop}
           onCloseAutoFocus={runSelected}
           className="card z-40 max-h-(--radix-dropdown-menu-content-available-height) w-64 overflow-y-auto p-1.5 outline-none"
         >
