@@ -14,10 +14,13 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 from typing import IO
 
 TIMEOUT_S = 300
+# Portable builds of Python lack `os.pidfd_open`, with which one could wait for an exit.
+POLL_INTERVAL_S = 0.05
 UNITS = Path("/usr/lib/systemd/system")
 
 
@@ -80,22 +83,34 @@ class Unit:
 
 
 def wait_for_readiness(process: subprocess.Popen[bytes], notifications: socket.socket) -> None:
-    exited = os.pidfd_open(process.pid)
+    deadline = time.monotonic() + TIMEOUT_S
     is_ready = False
-    while not is_ready and notifications.fileno() in select.select([notifications.fileno(), exited], [], [], TIMEOUT_S)[0]:
-        is_ready = b"READY=1" in notifications.recv(4096)
-    os.close(exited)
+    while not is_ready and process.poll() is None and time.monotonic() < deadline:
+        if select.select([notifications], [], [], POLL_INTERVAL_S)[0]:
+            is_ready = b"READY=1" in notifications.recv(4096)
     if not is_ready:
         process.kill()
         raise RuntimeError(f"{process.args!r} did not report readiness, and exited with {process.wait()}")
 
 
+def is_running(pid: int) -> bool:
+    """An exited process stays a zombie until it is reaped, and its main thread becomes one while the others may still run."""
+    try:
+        status = Path(f"/proc/{pid}/status").read_text()
+    except FileNotFoundError, ProcessLookupError:
+        return False
+    return "\nState:\tZ" not in status or "\nThreads:\t1\n" not in status
+
+
 def stop(name: str, how: signal.Signals) -> None:
     pid_file = Path(f"/run/{name}.pid")
     if pid_file.exists():
-        process = os.pidfd_open(int(pid_file.read_text()))
-        signal.pidfd_send_signal(process, how)
-        assert select.select([process], [], [], TIMEOUT_S)[0], f"{name} did not stop"
+        pid = int(pid_file.read_text())
+        os.kill(pid, how)
+        deadline = time.monotonic() + TIMEOUT_S
+        while is_running(pid):
+            assert time.monotonic() < deadline, f"{name} did not stop"
+            time.sleep(POLL_INTERVAL_S)
         pid_file.unlink(missing_ok=True)
 
 
