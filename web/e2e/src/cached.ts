@@ -12,9 +12,9 @@ export function isRoomCached(tab: Tab, room: string): Promise<boolean> {
       });
     const database = await done(indexedDB.open('hubbub'));
     const stored = (await done(database.transaction('rooms').objectStore('rooms').get(id))) as
-      | Partial<Record<'log' | 'compact', { spans: unknown[] }>>
+      | Partial<Record<'log' | 'compact' | 'totalled', { spans: unknown[] }>>
       | undefined;
     database.close();
-    return Boolean((stored?.compact ?? stored?.log)?.spans.length);
+    return Boolean((stored?.totalled ?? stored?.compact ?? stored?.log)?.spans.length);
   }, room);
 }

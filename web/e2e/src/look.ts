@@ -20,7 +20,9 @@ export async function picture(tab: Tab, name: string): Promise<void> {
 export async function serious(tab: Tab): Promise<string[]> {
   if (!(await tab.page.evaluate(() => 'axe' in window))) await tab.page.evaluate(`${axe}\n;${skipLesserRules}`);
   return tab.page.evaluate(async () => {
-    const { violations } = await (window as never as { axe: { run(options: object): Promise<{ violations: { id: string; impact: string; nodes: { html: string; failureSummary: string }[] }[] }> } }).axe.run({ resultTypes: ['violations'], selectors: false });
+    // A bottom sheet dims the page behind it, whose contrast then does not matter.
+    const sheet = [...document.querySelectorAll('.sheet:popover-open, [data-radix-popper-content-wrapper]')].find((each) => each.getBoundingClientRect().height >= innerHeight);
+    const { violations } = await (window as never as { axe: { run(context: Node, options: object): Promise<{ violations: { id: string; impact: string; nodes: { html: string; failureSummary: string }[] }[] }> } }).axe.run(sheet ?? document, { resultTypes: ['violations'], selectors: false });
     return violations.filter((each) => each.impact === 'serious' || each.impact === 'critical').map((each) => `${each.id}: ${each.nodes[0]!.html} ${each.nodes[0]!.failureSummary}`);
   });
 }
