@@ -95,7 +95,7 @@ mod tests {
     async fn the_warm_up_and_the_wait_after_the_last_phase_are_not_measured() {
         let phases = crate::scenario::built_in("user-memory").unwrap().phase;
         let measured_s = async |load_s: u64| {
-            let load = tokio::time::sleep(Duration::from_micros(START_DELAY_US) + Duration::from_secs(load_s));
+            let load = tokio::time::sleep(Duration::from_micros(START_DELAY_US) + Duration::from_secs(load_s)); // poll: paused time
             let ((), before, after) = CpuSnapshot::around(None, &phases, load).await;
             (after.taken_at - before.taken_at).as_secs_f64().round()
         };
