@@ -33,10 +33,11 @@ mounts=(-v "$toolchain:/toolchain:ro" -v "$node:/node:ro" -v "$binary:/prebuilt:
 mounts+=(-v "$(dirname "$binary")/hubbub-bench:/prebuilt-bench:ro")
 for directory in /usr/{bin,lib,lib64,share}; do [ ! -d "$directory" ] || mounts+=(-v "$directory:$directory:ro"); done
 
-# Like distroless, the runtime image has the C libraries and CA certificates, and no shell.
+# Like distroless, the runtime image has the C libraries and CA certificates, and no shell. The loader's cache finds a library
+# outside the standard directories, such as that of a separately installed GCC.
 runtime=$(buildah from scratch)
 mapfile -t libraries < <(ldd "$binary" | grep -o '/[^ ]*')
-cp --parents --dereference "${libraries[@]}" /etc/ssl/certs/ca-certificates.crt "$(buildah mount "$runtime")"
+cp --parents --dereference "${libraries[@]}" /etc/ld.so.cache /etc/ssl/certs/ca-certificates.crt "$(buildah mount "$runtime")"
 buildah config --env PATH=/usr/local/bin "$runtime"
 
 mapfile -t bases < <(awk '$1 == "FROM" { print $2 }' deploy/Dockerfile)
