@@ -22,7 +22,8 @@ export async function serious(tab: Tab): Promise<string[]> {
   return tab.page.evaluate(async () => {
     // A bottom sheet dims the page behind it, whose contrast then does not matter.
     const sheet = [...document.querySelectorAll('.sheet:popover-open, [data-radix-popper-content-wrapper]')].find((each) => each.getBoundingClientRect().height >= innerHeight);
-    const { violations } = await (window as never as { axe: { run(context: Node, options: object): Promise<{ violations: { id: string; impact: string; nodes: { html: string; failureSummary: string }[] }[] }> } }).axe.run(sheet ?? document, { resultTypes: ['violations'], selectors: false });
+    const check = async (context: Node, options: object) => (await (window as never as { axe: { run(context: Node, options: object): Promise<{ violations: { id: string; impact: string; nodes: { html: string; failureSummary: string }[] }[] }> } }).axe.run(context, { resultTypes: ['violations'], selectors: false, ...options })).violations;
+    const violations = sheet ? [...(await check(document, { rules: { 'color-contrast': { enabled: false } } })), ...(await check(sheet, { runOnly: ['color-contrast'] }))] : await check(document, {});
     return violations.filter((each) => each.impact === 'serious' || each.impact === 'critical').map((each) => `${each.id}: ${each.nodes[0]!.html} ${each.nodes[0]!.failureSummary}`);
   });
 }
