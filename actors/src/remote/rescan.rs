@@ -42,8 +42,7 @@ struct Pending {
 pub(super) fn schedule_users(ctx: &Arc<Inbound>, users: impl IntoIterator<Item = UserId>) {
     let users: Vec<UserId> = users.into_iter().collect();
     if !users.is_empty() {
-        // Treated like a mention, so that a session which is loading or passivating now caches nothing either.
-        users.iter().for_each(|user| ctx.sessions.invalidate_cached_updates(*user, true));
+        users.iter().for_each(|user| ctx.sessions.invalidate(*user));
         schedule(ctx, |pending| pending.users.extend(users));
     }
 }

@@ -55,6 +55,8 @@ pub enum SessionMessage {
     Passivate,
     /// A change that was made elsewhere may have been missed: read the user's rows again.
     Reload,
+    /// A `Reload` will follow. A request for the room list that arrives before it must reload first.
+    Invalidate,
     /// The session has moved: cache its snapshot for the new owner and stop. The sender is dropped once the snapshot is available.
     Leave(Arc<watch::Sender<()>>),
 }
@@ -74,6 +76,8 @@ pub struct State {
     is_from_snapshot: bool,
     /// A reload has failed, and is repeated with each tick.
     needs_reload: bool,
+    /// `Invalidate` has arrived since the last attempt to reload.
+    is_invalid: bool,
     core: Option<Core>,
     unsaved: Unsaved,
     last_used: Instant,
@@ -107,6 +111,7 @@ impl Actor for SessionActor {
             moved_during_load: false,
             is_from_snapshot: false,
             needs_reload: false,
+            is_invalid: false,
             core: None,
             unsaved: Unsaved::default(),
             last_used: now,
@@ -162,6 +167,9 @@ impl Actor for SessionActor {
         if !matches!(message, SessionMessage::Tick | SessionMessage::Passivate) {
             state.last_used = Instant::now();
         }
+        if state.is_invalid && matches!(message, SessionMessage::Attach { is_reattach: false, .. } | SessionMessage::Rooms { .. }) {
+            Box::pin(state.reload()).await;
+        }
         match message {
             // The session has moved and is about to get `Leave`. The caller retries at the new owner.
             SessionMessage::Attach { response, .. } if !state.ctx.env.router.owns_session(state.user, state.grant) => drop(response),
@@ -205,6 +213,7 @@ impl Actor for SessionActor {
                 let _ = response.send(!state.unsaved.has_changes());
             }
             SessionMessage::Reload => Box::pin(state.reload()).await,
+            SessionMessage::Invalidate => state.is_invalid = true,
             SessionMessage::Leave(done) => {
                 let _ = tokio::time::timeout(LEAVE_SAVE_TIMEOUT, state.save()).await;
                 state.cache_snapshot();
@@ -264,6 +273,7 @@ impl State {
     }
 
     async fn reload(&mut self) {
+        self.is_invalid = false;
         let generation = self.ctx.snapshots.generation_for(self.user);
         // Set first, so that a snapshot which is taken after a failure is not trusted.
         self.generation = None;

@@ -17,6 +17,7 @@ mod overload;
 mod peer_messages;
 mod presence;
 mod reasons;
+mod rebalancing;
 mod receipts;
 mod reconnects;
 mod remembered;
