@@ -222,7 +222,7 @@ fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, 
     let may_be_former_owner =
         (table <= ctx.env.ring.version() && ctx.reader.owner(room) != Some(from)) || table.max(ctx.env.ring.version()) < newest_table;
     if matches!(change, UserChange::Joined { .. }) && may_be_former_owner {
-        return rescan::schedule_users(ctx, [user]);
+        return rescan::schedule_outdated(ctx, user);
     }
     if !is_mention {
         record_received(ctx, Change::Membership { user, room, seq });

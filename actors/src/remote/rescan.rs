@@ -17,6 +17,7 @@ use crate::confirmations::Mark;
 use crate::history::Confirmation;
 use crate::remote::Inbound;
 use crate::routing::{Change, UnconfirmedChanges};
+use crate::session::SessionMessage;
 
 /// Requests that arrive within one delay share one pass. The delay grows while the store is unavailable.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
@@ -42,12 +43,20 @@ struct Pending {
 pub(super) fn schedule_users(ctx: &Arc<Inbound>, users: impl IntoIterator<Item = UserId>) {
     let users: Vec<UserId> = users.into_iter().collect();
     if !users.is_empty() {
-        users.iter().for_each(|user| ctx.sessions.invalidate(*user));
+        // Treated like a mention, so that a session which is loading or passivating now caches nothing either.
+        users.iter().for_each(|user| ctx.sessions.invalidate_cached_updates(*user, true));
         schedule(ctx, |pending| pending.users.extend(users));
     }
 }
 
-/// Schedules a rescan of all connected users. Those who connect later get their rooms from the store.
+/// Schedules a rescan of a user whose session has missed a change. An active session does not wait for it if it must list the rooms.
+/// This is not for a lookup that was only incomplete: each reload could be incomplete too, and cause another.
+pub(super) fn schedule_outdated(ctx: &Arc<Inbound>, user: UserId) {
+    schedule_users(ctx, [user]);
+    ctx.sessions.directory.send_if_active(user, SessionMessage::Invalidate);
+}
+
+/// Schedules a rescan of all connected users and active sessions. Other users get their rooms from the store when they connect.
 fn schedule_all(ctx: &Arc<Inbound>) {
     ctx.sessions.snapshots.invalidate_updates();
     schedule(ctx, |pending| pending.all_users = true);
@@ -97,7 +106,9 @@ fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> bool {
         return false;
     }
     let missed = ctx.env.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
-    schedule_users(ctx, missed.into_iter().filter(|change| !matches!(change, Change::ClearUnread { .. })).map(Change::user));
+    for change in missed.into_iter().filter(|change| !matches!(change, Change::ClearUnread { .. })) {
+        schedule_outdated(ctx, change.user());
+    }
     if !slots.is_empty() {
         schedule_all(ctx);
     }

@@ -135,13 +135,6 @@ impl Sessions {
         if is_confirmed && self.env.router.owns_session(user, grant) { Ok(()) } else { Err(Error::Unknown("the session has moved".into())) }
     }
 
-    /// Keeps the user's cached rooms from being listed until a `reread`, which the caller must schedule.
-    pub(crate) fn invalidate(&self, user: UserId) {
-        // Treated like a mention, so that a session which is loading or passivating now caches nothing either.
-        self.invalidate_cached_updates(user, true);
-        self.directory.send_if_active(user, SessionMessage::Invalidate);
-    }
-
     /// The users' snapshots must have been invalidated. A passive session is not activated: the repair of a connection reads its rows.
     pub(crate) fn reread(&self, users: impl IntoIterator<Item = UserId>) {
         self.repair_connections(users.into_iter().filter(|user| !self.directory.send_if_active(*user, SessionMessage::Reload)));

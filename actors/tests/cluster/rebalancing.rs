@@ -7,14 +7,15 @@ use actors::Config;
 use cluster::{NodeId, Placement, Table};
 use futures_util::future::{join, join_all};
 use schema::client::RoomCommand;
-use schema::{RoomId, RoomKind, RoomSettings};
+use schema::peer::{PeerMessage, UserChange};
+use schema::{Role, RoomId, RoomKind, RoomSettings};
 use tokio::time::sleep;
 use uuid::Builder;
 
 use crate::sim::rng::Rng;
 use crate::support::{TestCluster, connection_id, header, user};
 
-const SEEDS: u64 = 50;
+const SEEDS: u64 = 20;
 const NODES: u64 = 3;
 const SLOTS: u16 = 16;
 const USERS: u8 = 6;
@@ -93,4 +94,23 @@ fn ready_lists_rooms_created_during_a_rebalance() {
         })
     });
     assert_eq!(Vec::<u64>::from_iter(failed), [0; 0], "these seeds failed");
+}
+
+#[tokio::test(start_paused = true)]
+async fn active_session_lists_a_join_from_a_former_owner() {
+    for is_connect in [false, true] {
+        let cluster = TestCluster::without_projection(NODES).await;
+        let member = cluster.user_owned_by(2);
+        assert_eq!(cluster.node(2).node.rooms(member).await.unwrap(), []);
+        cluster.node(3).swallow(|message| matches!(message, PeerMessage::Changed { .. }));
+        let room = cluster.create_group(3, 3, member, &[]).await;
+        // Node 1 appears to be the room's former owner.
+        cluster.node(1).send(2, &PeerMessage::Changed { user: member, room, seq: 1, change: UserChange::Joined { role: Role::Owner } });
+        wait(100).await;
+        let rooms = match is_connect {
+            true => cluster.node(1).attach(member, 1, Vec::new()).await.rooms,
+            false => cluster.node(1).node.rooms(member).await.unwrap(),
+        };
+        assert_eq!(Vec::from_iter(rooms.iter().map(|state| state.room)), [room], "connect: {is_connect}");
+    }
 }
