@@ -15,7 +15,7 @@ use uuid::Builder;
 use crate::sim::rng::Rng;
 use crate::support::{TestCluster, connection_id, header, user};
 
-const SEEDS: u64 = 20;
+const SEEDS: u64 = 50;
 const NODES: u64 = 3;
 const SLOTS: u16 = 16;
 const USERS: u8 = 6;
