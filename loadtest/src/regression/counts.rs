@@ -10,12 +10,12 @@ use super::{CheckResult, Options};
 use crate::peers::counts::{self, Count, Report, Workload};
 use crate::report::table::number;
 
-/// The limits of each workload, per post or per connection. The comments give the counts of a release build, without instructions.
+/// The limits of each workload, per post or per connection. The comments give the counts of an optimised build, without instructions.
 const LIMITS: [(Workload, &[(Count, f64)]); 8] = {
     use Count::*;
     [
-        // 76, 5.5, 1.3 and 0.14
-        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 100.0), (SystemCalls, 6.5), (ContextSwitches, 2.2), (Syncs, 0.2)]),
+        // 74, 5.6, 1.3 and 0.13
+        (Workload::Direct, &[(Instructions, 225_000.0), (Allocations, 92.0), (SystemCalls, 6.5), (ContextSwitches, 2.2), (Syncs, 0.2)]),
         // 14.8, 7.7 and 1.01
         (Workload::Single, &[(SystemCalls, 21.0), (ContextSwitches, 10.0), (Syncs, 1.1)]),
         // 2.4, 0.15, 0.022 and 1.4. A post that shares nothing takes one read and two writes.

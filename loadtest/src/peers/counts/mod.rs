@@ -73,7 +73,7 @@ pub struct Options {
     /// What to count [default: all]
     #[arg(long = "count", value_name = "NAME", value_delimiter = ',')]
     counts: Vec<Count>,
-    /// Use a tenth of the users and fixed bursts of posts, so that a single node's counts do not depend on the speed of the build or the machine
+    /// Use few users and fixed bursts of posts, so that a single node's counts do not depend on the speed of the build or the machine
     #[arg(long)]
     bursts: bool,
     /// Duration of each load, and of the idle measurement; a cluster is counted for two to four times as long

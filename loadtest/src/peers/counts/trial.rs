@@ -25,6 +25,9 @@ const SINGLE_INTERVAL: Duration = Duration::from_millis(10);
 /// The `saturated` workload keeps this many posts pending in each of this many rooms. A node delays its reads only for 48 or more senders.
 const SATURATED_PENDING: usize = 8;
 const SATURATED_ROOMS: usize = 64;
+/// A commit of the index allocates for each room and author, and over twice as much if their IDs share no long prefix, as after a slow
+/// set-up. With more rooms, that would dominate the counts of the few posts in bursts.
+const BURST_ROOMS_MAX: usize = SATURATED_ROOMS;
 /// A node scans its slots for the feed's consumers within this time of starting.
 const STARTUP: Duration = Duration::from_secs(3);
 /// The index commits this long after a load is due to end.
@@ -79,7 +82,8 @@ impl Trial<'_> {
 
     fn run_node(&self, shape: Shape, workloads: &[Workload], report: &mut Report) -> Result<(), Error> {
         let full = shape.layout(1);
-        let layout = if self.pace == Pace::Bursts { Layout { rooms: full.rooms / 10, ..full } } else { full };
+        let rooms = if self.pace == Pace::Bursts { BURST_ROOMS_MAX.min(full.rooms / 10) } else { full.rooms };
+        let layout = Layout { rooms, ..full };
         let folder = tempfile::tempdir()?;
         let mut meter = Meter::new(self.counts, folder.path())?;
         let testbed = &mut self.start(layout, folder.path(), &meter)?;
