@@ -26,7 +26,7 @@ const SINGLE_INTERVAL: Duration = Duration::from_millis(10);
 const SATURATED_PENDING: usize = 8;
 const SATURATED_ROOMS: usize = 64;
 /// A commit of the index allocates for each room and author, and over twice as much if their IDs share no long prefix, as after a slow
-/// set-up. With more rooms, that would dominate the counts of the few posts in bursts.
+/// set-up. With more rooms, that would dominate the counts of the few posts in bursts. `saturate` cannot run with fewer.
 const BURST_ROOMS_MAX: usize = SATURATED_ROOMS;
 /// A node scans its slots for the feed's consumers within this time of starting.
 const STARTUP: Duration = Duration::from_secs(3);
