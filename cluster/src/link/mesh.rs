@@ -87,6 +87,12 @@ impl Mesh {
         }
     }
 
+    /// Dials a known node at `address` too, until [`Self::set_peers`] changes its address. Returns whether the address is new.
+    pub(crate) fn set_alternative_address(&self, node: NodeId, address: &str) -> bool {
+        let inner = self.inner.read();
+        inner.peers.get(&node).is_some_and(|dialled| dialled.address != address && dialled.peer.set_alternative_address(address))
+    }
+
     /// Skips the reconnect backoff for a node that is known to be running.
     pub fn redial_now(&self, node: NodeId) {
         self.inner.read().peers.get(&node).into_iter().for_each(|dialled| dialled.peer.redial_now());

@@ -58,6 +58,8 @@ struct Shared {
     wake_ticker: Notify,
     /// Ends the redial delay.
     redial: Notify,
+    /// Dialled in turn with the target's own address, because either may be outdated.
+    alternative_address: watch::Sender<Option<String>>,
     status: watch::Sender<Status>,
     observer: Arc<dyn ConnectionObserver>,
     quiet_links: QuietLinks,
@@ -108,6 +110,7 @@ impl Peer {
             wake_writer: Notify::new(),
             wake_ticker: Notify::new(),
             redial: Notify::new(),
+            alternative_address: watch::Sender::new(None),
             status,
             observer,
             quiet_links,
@@ -124,6 +127,16 @@ impl Peer {
     /// Skips the current redial delay.
     pub(super) fn redial_now(&self) {
         self.shared.redial.notify_one();
+    }
+
+    /// Keeps an open connection. Returns whether the address differs from the previous alternative.
+    pub(super) fn set_alternative_address(&self, address: &str) -> bool {
+        let replace = |current: &mut Option<String>| current.replace(address.to_owned()).as_deref() != Some(address);
+        let is_new = self.shared.alternative_address.send_if_modified(replace);
+        if is_new {
+            self.redial_now();
+        }
+        is_new
     }
 
     /// Queues a message behind earlier ones. After an error the message is never delivered.
@@ -198,10 +211,24 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
     // Random, so that it differs from the sessions of earlier processes. A clock could go backwards.
     let mut session = rand::random::<u64>() >> 1;
     let mut backoff = REDIAL_BACKOFF;
+    let mut alternatives = shared.alternative_address.subscribe();
+    let mut tries_alternative = true;
     loop {
+        let alternative = alternatives.borrow_and_update().clone().filter(|_| tries_alternative);
+        let address = alternative.as_ref().unwrap_or(&target.address);
         // The timeout starts with the dial's turn.
-        let dial = async { tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.remote_node, &target.address, target.lane)).await };
-        if let Ok(Ok(stream)) = shared.quiet_links.pace(target.lane, dial).await {
+        let dial = async { tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.remote_node, address, target.lane)).await };
+        let dialled = tokio::select! {
+            biased;
+            dialled = shared.quiet_links.pace(target.lane, dial) => dialled,
+            // The node has just responded there, so this dial need not time out first.
+            Ok(()) = alternatives.changed() => {
+                tries_alternative = true;
+                continue;
+            }
+        };
+        tries_alternative = alternative.is_none();
+        if let Ok(Ok(stream)) = dialled {
             session += 1;
             let hello = Hello { versions: VersionRange::SUPPORTED, node: target.local_node, lane: target.lane, session };
             let was_up = run_connection(&shared, hello, stream).await;

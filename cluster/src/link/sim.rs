@@ -131,8 +131,15 @@ impl SimNet {
         self.0.writes.lock().get(&node).copied().unwrap_or(0)
     }
 
-    fn endpoint(&self, address: &str) -> io::Result<Endpoint> {
-        self.0.endpoints.lock().get(address).cloned().ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
+    /// A name resolves to itself unless [`Self::set_dns`] has mapped it.
+    fn resolve(&self, name: &str) -> Vec<String> {
+        self.0.names.lock().get(name).cloned().unwrap_or_else(|| vec![name.to_owned()])
+    }
+
+    fn endpoint(&self, name: &str) -> io::Result<Endpoint> {
+        let addresses = self.resolve(name);
+        let endpoints = self.0.endpoints.lock();
+        addresses.iter().find_map(|address| endpoints.get(address)).cloned().ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
     }
 
     async fn connect(
@@ -217,10 +224,8 @@ impl Transport for SimTransport {
         self.net.connect(endpoint, ANONYMOUS, to, None, None).await
     }
 
-    /// A name resolves to itself unless [`SimNet::set_dns`] has mapped it.
     async fn resolve(&self, name: &str) -> io::Result<Vec<String>> {
-        let names = self.net.0.names.lock();
-        Ok(names.get(name).cloned().unwrap_or_else(|| vec![name.to_owned()]))
+        Ok(self.net.resolve(name))
     }
 
     async fn accept(&self) -> io::Result<SimIncoming> {

@@ -215,7 +215,7 @@ impl<T: Transport> MembershipProber<T> {
             let Ok((Ok(response), address)) = result else { continue };
             let Ok(BootstrapResponse::Membership(response)) = decode(&response) else { continue };
             if response.us != identity.node {
-                self.membership.on_node_discovered(response.us, address);
+                self.membership.on_node_discovered(response.us, &address);
             }
             if predicate(&response) {
                 return true;

@@ -69,7 +69,6 @@ use crate::state::{Command, MembershipStatus, Outcome, Refusal, Spec, State, Sta
 use election::ElectionBackoff;
 use fitness::Fitness;
 use heartbeat::HeartbeatTarget;
-use peers::DiscoveredAddress;
 use quiet::Quiet;
 use quorum::Quorum;
 
@@ -132,8 +131,6 @@ struct Inner {
     /// The current leader. Watching openraft's metrics instead would wake a task on every heartbeat.
     leader: watch::Sender<Option<NodeId>>,
     election_backoff: Mutex<ElectionBackoff>,
-    /// Addresses at which nodes were found, where they differ from the state.
-    discovered_addresses: Mutex<BTreeMap<NodeId, DiscoveredAddress>>,
     started: Instant,
     /// Pauses the timers of the membership tasks, and openraft's ticker.
     is_dormant: watch::Sender<bool>,

@@ -5,12 +5,6 @@ use std::collections::BTreeMap;
 use super::Membership;
 use crate::ring::NodeId;
 
-/// The address at which a node was found, and the one that the state had for it at that time.
-pub(super) struct DiscoveredAddress {
-    address: String,
-    replaces: String,
-}
-
 impl Membership {
     pub(super) async fn track_cluster(self) {
         let mut metrics = self.inner.raft.metrics();
@@ -56,20 +50,9 @@ impl Membership {
         }
     }
 
-    /// The addresses of all members, including those that are down, since they may return.
+    /// The addresses of all members, including those that are down, since they may return. Those in the state take precedence. Raft's own
+    /// member list fills in until the state is rebuilt after a start.
     pub fn addresses(&self) -> BTreeMap<NodeId, String> {
-        let mut addresses = self.recorded_addresses();
-        for (id, discovered) in self.inner.discovered_addresses.lock().iter() {
-            // If the recorded address has changed since the discovery, it is the newer one.
-            if let Some(address) = addresses.get_mut(id).filter(|recorded| **recorded == discovered.replaces) {
-                address.clone_from(&discovered.address);
-            }
-        }
-        addresses
-    }
-
-    /// Addresses from the state take precedence. Raft's own member list fills in until the state is rebuilt after a start.
-    fn recorded_addresses(&self) -> BTreeMap<NodeId, String> {
         let metrics = self.inner.raft.metrics();
         let configured = metrics.borrow().membership_config.clone();
         let mut addresses: BTreeMap<_, _> = configured.nodes().map(|(id, node)| (NodeId(*id), node.addr.clone())).collect();
@@ -77,13 +60,13 @@ impl Membership {
         addresses
     }
 
-    /// Records that a member was found at an address other than its recorded one. It is dialled there until it records a new address.
-    pub(crate) fn on_node_discovered(&self, node: NodeId, address: String) {
-        let Some(replaces) = self.recorded_addresses().remove(&node) else { return };
-        if self.addresses().get(&node) != Some(&address) {
-            tracing::info!(node = node.0, address = address, "node found at a new address");
-            self.inner.discovered_addresses.lock().insert(node, DiscoveredAddress { address, replaces });
-            self.inner.mesh.set_peers(&self.addresses());
+    /// Records that a member has responded at `address`. The recorded address is still dialled too, because it may be a DNS name that
+    /// outlasts this IP address.
+    pub(crate) fn on_node_discovered(&self, node: NodeId, address: &str) {
+        // A starting node may get here before `track_cluster` has run.
+        self.inner.mesh.set_peers(&self.addresses());
+        if self.inner.mesh.set_alternative_address(node, address) {
+            tracing::info!(node = node.0, address, "node found at another address");
         }
     }
 }

@@ -131,7 +131,6 @@ impl Membership {
             no_quorum: watch::Sender::new(None),
             leader: watch::Sender::new(None),
             election_backoff: Mutex::new(ElectionBackoff::new(0)),
-            discovered_addresses: Mutex::default(),
             started: Instant::now(),
             is_dormant,
             is_quiet,

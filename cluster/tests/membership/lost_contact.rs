@@ -7,7 +7,7 @@ use cluster::member::{Error, Token};
 use cluster::{NodeId, Status};
 
 use crate::membership::fixture::temp_dir;
-use crate::membership::member::{TestNode, config, start_at, start_at_with, wait_for_state};
+use crate::membership::member::{TestNode, config, start_at, start_at_with, start_on, wait_for_state};
 
 /// Starts three nodes and waits until each sees all three as active voters.
 async fn start_three(net: &SimNet, dirs: &[tempfile::TempDir; 3]) -> Vec<TestNode> {
@@ -155,6 +155,32 @@ async fn nodes_with_new_addresses_find_each_other_through_dns() {
     assert_eq!(ids(&nodes), before);
     wait_for_state(&nodes[0], |state| state.nodes.values().all(|node| node.spec.address.starts_with('m') && node.status == Status::Active))
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_that_keeps_its_name_is_reached_after_its_ip_address_changes() {
+    let (net, dirs) = (SimNet::default(), [temp_dir(), temp_dir(), temp_dir()]);
+    let nodes = start_three(&net, &dirs).await;
+    let start_first_at = |address| {
+        net.set_dns("n1", &[address]);
+        start_on(net.open(address), cluster::member::Config { advertise: "n1".into(), ..config(dirs[0].path(), None) })
+    };
+    nodes[0].member.stop().await;
+    let first = start_first_at("old-ip").await.unwrap();
+    // While the name does not resolve, the peers restart and find the first node through their seeds.
+    net.set_dns("n1", &[]);
+    let mut peers = Vec::new();
+    for (n, name) in [(1, "n2"), (2, "n3")] {
+        nodes[n].member.stop().await;
+        let config = cluster::member::Config { seeds: vec!["old-ip".into()], ..config(dirs[n].path(), None) };
+        peers.push(start_at_with(&net, name, config).await.unwrap());
+    }
+
+    first.member.stop().await;
+    // The peers commit this, so they have a leader and no reason to look for other addresses.
+    wait_for_state(&peers[0], |state| state.has_status(NodeId(1), Status::Down)).await;
+    let moved = tokio::time::timeout(Duration::from_secs(30), start_first_at("new-ip")).await;
+    assert_eq!(moved.expect("the leader should dial the name again").unwrap().member.membership().node(), NodeId(1));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
