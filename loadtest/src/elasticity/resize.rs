@@ -45,8 +45,8 @@ impl Change {
         match self {
             Self::Grow => Limits { reconnects: 1.5, store_reads: 22.0, peer_messages: 25.0 },
             Self::Shrink => Limits { reconnects: 0.75, store_reads: 15.0, peer_messages: 20.0 },
-            // The three stops move 1/3, 1/2 and 3/4 of the clients. Refilling the last node takes one more move per client, because
-            // a round-robin proxy sends it a third of them. An even spread therefore takes 2.58 reconnects.
+            // Without balancing in between, the three stops move 1/3, 1/2 and 3/4 of the clients. Refilling the last node takes one more
+            // move per client, because a round-robin proxy sends it every third. An even spread therefore takes 2.58 reconnects.
             Self::Restart => Limits { reconnects: 3.0, store_reads: 40.0, peer_messages: 30.0 },
         }
     }

@@ -24,7 +24,7 @@ const LIMITS: [(Workload, &[(Count, f64)]); 8] = {
         (Workload::SmallRooms, &[(Instructions, 215_000.0), (Allocations, 92.0), (SystemCalls, 15.0), (ContextSwitches, 2.2)]),
         // 164, 26.8 and 7.2
         (Workload::Connect, &[(Instructions, 415_000.0), (Allocations, 180.0), (SystemCalls, 30.0), (ContextSwitches, 10.0)]),
-        // 44 to 55, 19.5 to 28 and 1.7 to 2.1, including the cluster's idle work. Its posts are not in bursts, so the machine matters.
+        // 44, 19.5 and 2.06, including the cluster's idle work. Posts are not sent in bursts, so other machines take up to 55.4 and 28.
         (Workload::Cluster, &[(SystemCalls, 62.0), (ContextSwitches, 32.0), (PeerMessages, 2.5)]),
         // 5.4, 1.7 and 0
         (Workload::Signals, &[(PeerMessages, 7.0), (StoreCalls, 2.0), (SessionLoads, 0.02)]),
