@@ -1,6 +1,7 @@
 //! The I/O layer of the dialling side. It maintains one connection to one node and redials when it breaks.
 
 use std::io;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,6 +25,8 @@ use crate::NodeId;
 pub(super) const WRITE_BYTES: usize = 64 << 10;
 pub(super) const READ_BYTES: usize = 64 << 10;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a node's own address is dialled alone. A second handshake would be abandoned, which the node logs as a rejected connection.
+const HEAD_START: Duration = Duration::from_millis(250);
 /// How often pending requests are checked for timeouts.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 /// Used with jitter, so that all nodes do not dial a returning node at once.
@@ -58,7 +61,7 @@ struct Shared {
     wake_ticker: Notify,
     /// Ends the redial delay.
     redial: Notify,
-    /// Dialled in turn with the target's own address, because either may be outdated.
+    /// Dialled if the target's own address fails or is slow.
     alternative_address: watch::Sender<Option<String>>,
     status: watch::Sender<Status>,
     observer: Arc<dyn ConnectionObserver>,
@@ -211,24 +214,9 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
     // Random, so that it differs from the sessions of earlier processes. A clock could go backwards.
     let mut session = rand::random::<u64>() >> 1;
     let mut backoff = REDIAL_BACKOFF;
-    let mut alternatives = shared.alternative_address.subscribe();
-    let mut tries_alternative = true;
     loop {
-        let alternative = alternatives.borrow_and_update().clone().filter(|_| tries_alternative);
-        let address = alternative.as_ref().unwrap_or(&target.address);
         // The timeout starts with the dial's turn.
-        let dial = async { tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.remote_node, address, target.lane)).await };
-        let dialled = tokio::select! {
-            biased;
-            dialled = shared.quiet_links.pace(target.lane, dial) => dialled,
-            // The node has just responded there, so this dial need not time out first.
-            Ok(()) = alternatives.changed() => {
-                tries_alternative = true;
-                continue;
-            }
-        };
-        tries_alternative = alternative.is_none();
-        if let Ok(Ok(stream)) = dialled {
+        if let Some(stream) = shared.quiet_links.pace(target.lane, dial(&shared, &*transport, &target)).await {
             session += 1;
             let hello = Hello { versions: VersionRange::SUPPORTED, node: target.local_node, lane: target.lane, session };
             let was_up = run_connection(&shared, hello, stream).await;
@@ -242,6 +230,32 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
         }
         shared.quiet_links.on_suspicion(shared.remote_node, shared.lane);
         _ = tokio::time::timeout(backoff.next_jittered(rand::random()), shared.redial.notified()).await;
+    }
+}
+
+/// Returns the first connection that succeeds. Either address may be outdated and drop packets, so neither waits for the other's timeout.
+async fn dial<T: Transport>(shared: &Shared, transport: &T, target: &DialTarget) -> Option<T::Stream> {
+    let mut alternatives = shared.alternative_address.subscribe();
+    let address = alternatives.borrow_and_update().clone();
+    let either = async {
+        let mut own = pin!(transport.dial(target.remote_node, &target.address, target.lane));
+        let alternative = async { transport.dial(target.remote_node, address.as_deref()?, target.lane).await.ok() };
+        match tokio::time::timeout(HEAD_START, &mut own).await {
+            Ok(Ok(stream)) => Some(stream),
+            Ok(Err(_)) => alternative.await,
+            Err(_) => tokio::select! {
+                biased;
+                Ok(stream) = own => Some(stream),
+                Some(stream) = alternative => Some(stream),
+                else => None,
+            },
+        }
+    };
+    tokio::select! {
+        biased;
+        stream = tokio::time::timeout(DIAL_TIMEOUT, either) => stream.ok().flatten(),
+        // The node has just responded at a new address, which the next attempt uses at once.
+        Ok(()) = alternatives.changed() => None,
     }
 }
 

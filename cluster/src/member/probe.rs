@@ -198,14 +198,15 @@ impl<T: Transport> MembershipProber<T> {
     /// Runs one round, until a response satisfies `predicate`.
     async fn any_response(&self, mut predicate: impl FnMut(&MembershipResponse) -> bool) -> bool {
         let identity = self.membership.identity();
-        let mut addresses: Vec<_> =
-            self.membership.addresses().into_iter().filter(|(id, _)| *id != identity.node).map(|(_, address)| address).collect();
+        let peers = self.membership.addresses().into_iter().filter(|(id, _)| *id != identity.node);
+        // `resolve` limits the seeds separately, so that outdated addresses cannot displace them.
+        let mut addresses: Vec<_> = peers.map(|(_, address)| address).take(SEEDS_MAX).collect();
         addresses.extend(resolve(&*self.transport, &self.seeds, &self.address, &mut Vec::new()).await);
         addresses.sort();
         addresses.dedup();
         let query = MembershipQuery { cluster: identity.cluster, node: identity.node }.to_bytes();
         let mut responses = JoinSet::new();
-        for address in addresses.into_iter().take(SEEDS_MAX) {
+        for address in addresses {
             let transport = self.transport.clone();
             let query = query.clone();
             let authority = self.authority;

@@ -282,6 +282,8 @@ impl Membership {
         self.inner.is_abstaining.store(true, Ordering::Relaxed);
         // Once Raft responds, it has published the members' addresses.
         _ = self.inner.raft.is_initialized().await;
+        // The check may discover addresses before `track_cluster` has run.
+        self.inner.mesh.set_peers(&self.addresses());
         let result = check.await;
         *self.inner.election_backoff.lock() = ElectionBackoff::new(self.now_ms());
         self.inner.is_abstaining.store(false, Ordering::Relaxed);

@@ -63,8 +63,6 @@ impl Membership {
     /// Records that a member has responded at `address`. The recorded address is still dialled too, because it may be a DNS name that
     /// outlasts this IP address.
     pub(crate) fn on_node_discovered(&self, node: NodeId, address: &str) {
-        // A starting node may get here before `track_cluster` has run.
-        self.inner.mesh.set_peers(&self.addresses());
         if self.inner.mesh.set_alternative_address(node, address) {
             tracing::info!(node = node.0, address, "node found at another address");
         }
