@@ -88,7 +88,7 @@ impl Mesh {
     }
 
     /// Dials a known node at `address` too, until [`Self::set_peers`] changes its address. Returns whether the address is new.
-    pub(crate) fn set_alternative_address(&self, node: NodeId, address: &str) -> bool {
+    pub fn set_alternative_address(&self, node: NodeId, address: &str) -> bool {
         let inner = self.inner.read();
         inner.peers.get(&node).is_some_and(|dialled| dialled.address != address && dialled.peer.set_alternative_address(address))
     }

@@ -238,11 +238,16 @@ async fn dial<T: Transport>(shared: &Shared, transport: &T, target: &DialTarget)
     let mut alternatives = shared.alternative_address.subscribe();
     let address = alternatives.borrow_and_update().clone();
     let either = async {
-        let mut own = pin!(transport.dial(target.remote_node, &target.address, target.lane));
+        let dial_own = || transport.dial(target.remote_node, &target.address, target.lane);
+        let mut own = pin!(dial_own());
         let alternative = async { transport.dial(target.remote_node, address.as_deref()?, target.lane).await.ok() };
         match tokio::time::timeout(HEAD_START, &mut own).await {
             Ok(Ok(stream)) => Some(stream),
-            Ok(Err(_)) => alternative.await,
+            Ok(Err(_)) => tokio::select! {
+                biased;
+                stream = alternative => stream,
+                stream = dial_on_request(&shared.redial, dial_own) => Some(stream),
+            },
             Err(_) => tokio::select! {
                 biased;
                 Ok(stream) = own => Some(stream),
@@ -256,6 +261,16 @@ async fn dial<T: Transport>(shared: &Shared, transport: &T, target: &DialTarget)
         stream = tokio::time::timeout(DIAL_TIMEOUT, either) => stream.ok().flatten(),
         // The node has just responded at a new address, which the next attempt uses at once.
         Ok(()) = alternatives.changed() => None,
+    }
+}
+
+/// Dials once after each notification, until a dial succeeds.
+async fn dial_on_request<S, F: Future<Output = io::Result<S>>>(requests: &Notify, dial: impl Fn() -> F) -> S {
+    loop {
+        requests.notified().await;
+        if let Ok(stream) = dial().await {
+            return stream;
+        }
     }
 }
 

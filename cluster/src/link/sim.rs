@@ -29,6 +29,7 @@ pub struct SimNet(Arc<Inner>);
 struct Inner {
     endpoints: Mutex<HashMap<String, Endpoint>>,
     names: Mutex<HashMap<String, Vec<String>>>,
+    silent_addresses: Mutex<HashSet<String>>,
     faults: watch::Sender<Faults>,
     delivered_bytes: AtomicU64,
     writes: Mutex<HashMap<NodeId, u64>>,
@@ -111,6 +112,10 @@ impl SimNet {
     }
     pub fn allow_dialling(&self, from: NodeId, to: NodeId) {
         self.0.faults.send_modify(|faults| _ = faults.blocked.remove(&(from, to)));
+    }
+    /// Makes every later dial of a peer at `address` hang, as when no machine has that IP address.
+    pub fn drop_packets_to(&self, address: &str) {
+        self.0.silent_addresses.lock().insert(address.to_owned());
     }
     /// Sets the one-way latency of all connections.
     pub fn set_latency(&self, delay: Duration) {
@@ -211,6 +216,9 @@ impl Transport for SimTransport {
     async fn dial(&self, to: NodeId, address: &str, lane: Lane) -> io::Result<DuplexStream> {
         let (local_node, certificate, trust) = self.identity.get().ok_or(io::ErrorKind::NotConnected)?;
         let certificate = *certificate.lock();
+        if self.net.0.silent_addresses.lock().contains(address) {
+            return std::future::pending().await;
+        }
         let endpoint = self.net.endpoint(address)?;
         if !endpoint.identity.get().is_some_and(|(node, fingerprint, _)| *node == to && trust(to, *fingerprint.lock())) {
             return Err(io::Error::other("a different node is at this address"));

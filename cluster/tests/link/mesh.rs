@@ -225,3 +225,29 @@ async fn redial_now_skips_the_backoff() {
     wait_until_up(&mesh, B).await;
     assert_eq!(started.elapsed(), Duration::ZERO, "the paused clock advances only while all tasks wait");
 }
+
+#[tokio::test(start_paused = true)]
+async fn alternative_address_is_reached_while_the_recorded_one_drops_packets() {
+    let net = SimNet::default();
+    net.drop_packets_to("b");
+    let _b = node(&net, B, "new-ip");
+    let (_, mesh) = mesh(&net);
+    mesh.set_peers(&addresses([(B, "b")]));
+    assert!(mesh.set_alternative_address(B, "new-ip"));
+    tokio::time::timeout(Duration::from_secs(1), wait_until_up(&mesh, B)).await.expect("the dial should not wait for a timeout");
+}
+
+#[tokio::test(start_paused = true)]
+async fn redial_now_does_not_wait_for_an_alternative_address_that_drops_packets() {
+    let net = SimNet::default();
+    net.drop_packets_to("old-ip");
+    let (_, mesh) = mesh(&net);
+    mesh.set_peers(&addresses([(B, "b")]));
+    assert!(mesh.set_alternative_address(B, "old-ip"));
+    tokio::time::timeout(Duration::from_secs(1), wait_until_up(&mesh, B)).await.expect_err("the node has not started");
+    let _b = node(&net, B, "b");
+    let started = Instant::now();
+    mesh.redial_now(B);
+    wait_until_up(&mesh, B).await;
+    assert_eq!(started.elapsed(), Duration::ZERO, "the paused clock advances only while all tasks wait");
+}
