@@ -6,8 +6,6 @@ use tokio::sync::oneshot;
 
 use super::{Error, Membership};
 
-/// One for disk writes, which run one transaction at a time, and one for DNS lookups.
-const BLOCKING_THREADS: usize = 2;
 /// The thread's niceness. It does little work, but late heartbeats get the node marked down, and its slots then overload other nodes.
 #[cfg(target_os = "linux")]
 const NICE: i32 = -10;
@@ -23,8 +21,8 @@ impl Membership {
         let (result_tx, result_rx) = oneshot::channel();
         let body = move || {
             raise_thread_priority();
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(BLOCKING_THREADS).build();
-            let runtime = match runtime {
+            // A stalled DNS lookup holds a blocking thread until the resolver gives up, so a small pool would delay the Raft log's writes.
+            let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => runtime,
                 Err(error) => return drop(result_tx.send(Err(Error::Stopped(error.to_string()).into()))),
             };

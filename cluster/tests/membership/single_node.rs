@@ -1,5 +1,8 @@
 //! Tests of a one-node cluster.
 
+use std::sync::mpsc;
+use std::time::Duration;
+
 use cluster::link::SimNet;
 use cluster::membership::Error;
 use cluster::{Membership, NodeId, Status};
@@ -22,6 +25,28 @@ async fn single_node_owns_all_slots_above_the_stored_grant() {
     let state = node.state();
     assert!(state.has_status(NodeId(1), Status::Active) && state.slots.len() == 64);
     assert!(state.slots.iter().all(|slot| slot.owner == NodeId(1) && slot.grant > 4_711));
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn stalled_name_lookups_do_not_block_the_raft_log() {
+    let dir = fixture::temp_dir();
+    let path = dir.path().join("cluster");
+    // Like a lookup, each task holds a blocking thread until its sender is dropped.
+    let (_senders, lookups): (Vec<_>, Vec<_>) = (0..16).map(|_| mpsc::channel::<()>()).unzip();
+    let start_node = move || async move {
+        for lookup in lookups {
+            tokio::task::spawn_blocking(move || lookup.recv());
+        }
+        fixture::start(&SimNet::default(), &path, "n1", FOUNDER, 0).await
+    };
+    let activate = async {
+        let (node, _listener) = Membership::start_on_thread::<_, _, Error>(start_node).await.unwrap();
+        node.wait_until_active().await.unwrap();
+        node
+    };
+    let node = tokio::time::timeout(Duration::from_secs(30), activate).await.expect("the node should write its log");
+    assert!(node.state().has_status(NodeId(1), Status::Active));
     node.stop().await;
 }
 
