@@ -111,6 +111,8 @@ async function tourWorkspace(tab: Tab, check: Check) {
   await check('invite-link');
   await close(tab);
   await link(tab, say('workspace.settings')).click();
+  // The rows are sorted by name, so they move until these two profiles have loaded.
+  for (const name of ['Dmitri', 'Farid Haddad']) await button(tab, say('form.actions', { name })).waitFor();
   // On a phone this row is under its own menu, whose item must not take the button's release.
   await tab.page.locator('li button[aria-haspopup="menu"]').nth(2).click({ delay: 150 });
   await tab.page.getByRole('menuitem', { name: roomText('remove.workspace') }).waitFor({ timeout: 10_000 });
