@@ -1,12 +1,25 @@
 // People and rooms to look at, made over REST: what a test needs before it begins.
 
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { uuidv7 } from '@hubbub/sdk';
 import { withSetupCode } from './setup-link';
 
 export interface Person { name: string; display: string; password: string; id: string; access: string }
 
+const ATTEMPTS_MAX = 20;
+
 let count = 0;
+
+/** A node on a slow machine sheds concurrent requests. Every other refusal is returned at once. */
+async function fetchDespiteOverload(url: string, request: RequestInit): Promise<Response> {
+  for (let attempt = 1; ; attempt++) {
+    const response = await fetch(url, request);
+    const isOverloaded = response.status === 503 && (await response.clone().text()).includes('node is overloaded');
+    if (!isOverloaded || attempt === ATTEMPTS_MAX) return response;
+    await sleep(Number(response.headers.get('retry-after')) * 1000); // poll: the delay that the node asks for
+  }
+}
 
 export class Api {
   constructor(private readonly url: string) {}
@@ -35,11 +48,12 @@ export class Api {
   }
 
   async ask<T>(method: string, path: string, by: Person | null, body?: unknown): Promise<T> {
-    const answer = await fetch(this.url + path, {
+    const request = {
       method,
       headers: { ...(by ? { authorization: `Bearer ${by.access}` } : {}), 'idempotency-key': uuidv7(), ...(body ? { 'content-type': 'application/json' } : {}) },
       ...(body ? { body: JSON.stringify(body) } : {}),
-    });
+    };
+    const answer = await fetchDespiteOverload(this.url + path, request);
     if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`);
     return (answer.status === 204 ? undefined : await answer.json()) as T;
   }
