@@ -17,7 +17,8 @@ const BROWSER_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
 
 /// Leaves the kills of offline commands to `rust/load`, because 200 of each take over 15 minutes.
 pub fn kills() -> Result<Tally> {
-    let arguments = ["test", "--workspace", "--test", "system", "--", "kill::", "--skip", "kill::commands::"];
+    // The test reports each kill. With its output captured, a slow machine would reach the runner's limit on silence.
+    let arguments = ["test", "--workspace", "--test", "system", "--", "kill::", "--skip", "kill::commands::", "--no-capture"];
     run_and_tally(run::cargo().args(arguments).env("HUBBUB_KILLS", "200"))
 }
 
