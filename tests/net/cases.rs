@@ -49,7 +49,8 @@ pub const ALL: &[Case] = &[
         12,
         "do = 'partition'\nat = '3s'\nduration = '6s'",
     ),
-    case("kill", "kill -9 of each node in turn", 24, "do = 'kill'\nat = '3s'\ntimes = 3\nevery = '6s'"),
+    // Each kill must start while the load runs, but waits until the previous node has its slots back, which takes 10 s or more.
+    case("kill", "kill -9 of each node in turn", 60, "do = 'kill'\nat = '3s'\ntimes = 3\nevery = '6s'"),
     small(case("kill_leader", "kill -9 of the leader", 10, "do = 'kill'\nnode = 'leader'\nat = '3s'\nduration = '2s'")),
     case("kill_two", "kill -9 of the leader and then of its successor", 14, "do = 'kill_two'\nnode = 'leader'\nat = '3s'\nduration = '3s'"),
     case("pause", "a node is paused for 8 s", 16, "do = 'pause'\nat = '3s'\nduration = '8s'"),
