@@ -59,7 +59,7 @@ struct Shared {
     wake_writer: Notify,
     /// Ends the tick loop's idle sleep.
     wake_ticker: Notify,
-    /// Ends the redial delay.
+    /// Requests a dial without the usual delay.
     redial: Notify,
     /// Dialled if the target's own address fails or is slow.
     alternative_address: watch::Sender<Option<String>>,
@@ -260,7 +260,11 @@ async fn dial<T: Transport>(shared: &Shared, transport: &T, target: &DialTarget)
         biased;
         stream = tokio::time::timeout(DIAL_TIMEOUT, either) => stream.ok().flatten(),
         // The node has just responded at a new address, which the next attempt uses at once.
-        Ok(()) = alternatives.changed() => None,
+        Ok(()) = alternatives.changed() => {
+            // This attempt may have consumed the request that came with the address.
+            shared.redial.notify_one();
+            None
+        }
     }
 }
 

@@ -251,3 +251,18 @@ async fn redial_now_does_not_wait_for_an_alternative_address_that_drops_packets(
     wait_until_up(&mesh, B).await;
     assert_eq!(started.elapsed(), Duration::ZERO, "the paused clock advances only while all tasks wait");
 }
+
+#[tokio::test(start_paused = true)]
+async fn new_alternative_address_is_dialled_at_once_while_the_previous_one_drops_packets() {
+    let net = SimNet::default();
+    net.drop_packets_to("old-ip");
+    let _b = node(&net, B, "new-ip");
+    let (_, mesh) = mesh(&net);
+    mesh.set_peers(&addresses([(B, "b")]));
+    assert!(mesh.set_alternative_address(B, "old-ip"));
+    tokio::time::timeout(Duration::from_secs(1), wait_until_up(&mesh, B)).await.expect_err("no known address reaches the node");
+    let started = Instant::now();
+    assert!(mesh.set_alternative_address(B, "new-ip"));
+    wait_until_up(&mesh, B).await;
+    assert_eq!(started.elapsed(), Duration::ZERO, "the paused clock advances only while all tasks wait");
+}
